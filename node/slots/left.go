@@ -117,10 +117,27 @@ func (s *recordStore) storeSeat(r seatRecord) error {
 	return nil
 }
 
-// forgetLeft deletes the record of a removed token, with any code in it.
-func (s *recordStore) forgetLeft(r seatRecord) error {
+// noteReported records that the cluster knows of a token's removal. During the report, the code may have been encrypted again, or the
+// token may have returned to a slot, so it reads the record anew.
+func (s *recordStore) noteReported(token string) error {
 	s.storing.Lock()
 	defer s.storing.Unlock()
+	s.mu.Lock()
+	r, removed := s.left[token]
+	s.mu.Unlock()
+
+	switch {
+	case !removed:
+		return nil
+	case r.hasOnlyCode():
+		r.Told = true
+		return s.replaceLeft(r)
+	}
+	return s.forgetLeft(r)
+}
+
+// forgetLeft deletes the record of a removed token, with any code in it. The caller holds storing.
+func (s *recordStore) forgetLeft(r seatRecord) error {
 	if err := writeLeft(s.h.Store, func(_, left *bbolt.Bucket) error { return left.Delete([]byte(r.token())) }); err != nil {
 		return err
 	}
@@ -203,13 +220,7 @@ func (s *reporter) reportRemovals(ctx context.Context) {
 
 		_, err := s.h.Cluster.Apply(ctx, &commands.LeaveSlot{Slot: r.Slot, Serial: r.Serial}, s.h.Self())
 		if err == nil || errors.Is(err, model.Behind) || errors.Is(err, model.NotFound) { // the cluster may never have known the seat
-			r.Told = true
-			err = nil
-			if r.hasOnlyCode() {
-				err = s.storeLeft(r)
-			} else {
-				err = s.forgetLeft(r)
-			}
+			err = s.noteReported(r.token())
 		}
 		if err != nil {
 			s.h.Log.Warn("the cluster does not know yet that a slot was removed from this node", "slot", r.Slot, "error", err)

@@ -29,6 +29,10 @@ func TestResealCoversRemovedTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	if err := m.noteReported(removed.token()); err != nil { // its report began before the new key
+		t.Fatal(err)
+	}
+
 	left, err := readLeft(m.h.Store)
 	if err != nil {
 		t.Fatal(err)
