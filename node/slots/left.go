@@ -118,7 +118,7 @@ func (s *recordStore) storeSeat(r seatRecord) error {
 }
 
 // noteReported records that the cluster knows of a token's removal. During the report, the code may have been encrypted again, or the
-// token may have returned to a slot, so it reads the record anew.
+// token may have returned to a slot, so it reads the record again.
 func (s *recordStore) noteReported(token string) error {
 	s.storing.Lock()
 	defer s.storing.Unlock()
