@@ -231,7 +231,7 @@ func (s *Signing) Report(ctx context.Context) {
 		case <-tick.C:
 			s.report(ctx, false)
 		case <-s.newContact:
-			s.reportContacts(ctx, false)
+			s.reportClients(ctx, false)
 		case <-s.records.added:
 			s.deliver(ctx)
 			_ = retry.Sleep(ctx, deliveryPause) // the loop looks at ctx
@@ -262,6 +262,18 @@ func (s *Signing) report(ctx context.Context, all bool) {
 	}
 
 	s.deliver(ctx)
+	s.reportClients(ctx, all)
+}
+
+// reportClients first waits for a report that is on its way. That one is no longer pending, so a daemon that stops would cancel it.
+func (s *Signing) reportClients(ctx context.Context, all bool) {
+	select {
+	case s.reporting <- struct{}{}:
+		defer func() { <-s.reporting }()
+	case <-ctx.Done():
+		return
+	}
+
 	s.reportContacts(ctx, all)
 	s.reportCopies(ctx)
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -102,6 +103,23 @@ func TestPKCS11Clients(t *testing.T) {
 				d.reportContacts(t.Context(), false)
 			}
 		}
+	})
+
+	t.Run("the last report waits for one that is on its way", func(t *testing.T) {
+		if _, err := hello(t, client(t, "last", 0)); err != nil {
+			t.Fatal(err)
+		}
+
+		var reports sync.WaitGroup
+		for range 2 {
+			reports.Go(func() {
+				d.ReportLast()
+				if len(d.h.State().Clients["last"].Contacts) == 0 {
+					t.Error("the contact has not reached the cluster")
+				}
+			})
+		}
+		reports.Wait()
 	})
 
 	t.Run("a code works once", func(t *testing.T) {

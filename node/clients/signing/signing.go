@@ -40,6 +40,7 @@ type Signing struct {
 	caches    keyCaches
 
 	newContact chan struct{} // wakes the loop that reports contacts
+	reporting  chan struct{} // is full while contacts and copies are on their way to the cluster
 }
 
 // Slots are the slots of this node.
@@ -59,7 +60,8 @@ type Peers interface {
 }
 
 func New(h *acts.Host, slots Slots, certs Certificates, peers Peers) *Signing {
-	return &Signing{h: h, slots: slots, certs: certs, peers: peers, periods: period.Timers{Store: h.Store}, newContact: make(chan struct{}, 1),
+	return &Signing{h: h, slots: slots, certs: certs, peers: peers, periods: period.Timers{Store: h.Store},
+		newContact: make(chan struct{}, 1), reporting: make(chan struct{}, 1),
 		usage: usageLog{began: h.Now()}, records: recorder{added: make(chan struct{}, 1), writing: make(chan struct{}, 1)}}
 }
 
