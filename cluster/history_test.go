@@ -62,6 +62,7 @@ var oneOrder = porcupine.NondeterministicModel{
 //
 //make:soak
 func TestHistories(t *testing.T) {
+	testenv.Extended(t)
 	seed, rounds := testenv.Seed(t), 3
 	if s := os.Getenv("KEYFERRY_SOAK"); s != "" {
 		rounds, _ = strconv.Atoi(s)

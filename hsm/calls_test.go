@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/miekg/pkcs11"
 )
 
@@ -103,6 +104,7 @@ func contentOf(o hsm.Objects) (content []string) {
 // Attributes are read with one call where that is conclusive. Objects that lack different ones, values that exceed their buffers, and
 // modules that deviate give the same listing as the long way does in SoftHSM.
 func TestAttributesAtOnce(t *testing.T) {
+	testenv.Extended(t)
 	for name, c := range map[string]struct {
 		limit string
 		fault hsmtest.Fault

@@ -19,6 +19,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // events collects what a module reports.
@@ -126,6 +127,7 @@ func TestModuleTakesNothing(t *testing.T) {
 
 // TestCloseFrozen: a daemon that shuts down does not wait for a child that never answers.
 func TestCloseFrozen(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	m := hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir()))
 	hsmtest.NewToken(t, m, "frozen")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // halfCMAC returns a stand-in whose CKM_AES_CMAC gives 8 bytes, as that of wolfPKCS11 does.
@@ -44,6 +45,7 @@ func TestHalfCMACIsCompleted(t *testing.T) {
 }
 
 func TestHalfCMACIsNamed(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	soft := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "ca")
 	half := halfCMAC(t, 0)

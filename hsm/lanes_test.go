@@ -136,6 +136,7 @@ func TestCallsForOneKey(t *testing.T) {
 
 // What another program has changed in old objects is found, also if the module's searches cannot be trusted.
 func TestChangesOnALargeToken(t *testing.T) {
+	testenv.Extended(t)
 	for _, limit := range []string{"", "finds-no-labels", "finds-only-keys", "stops-reading"} {
 		t.Run(limit, func(t *testing.T) {
 			t.Parallel()
@@ -183,6 +184,7 @@ func TestChangesOnALargeToken(t *testing.T) {
 
 // Many keys are imported at once, beside signatures, and nothing fails for lack of a session.
 func TestLanes(t *testing.T) {
+	testenv.Extended(t)
 	for _, c := range []struct {
 		name     string
 		sessions int

@@ -190,6 +190,7 @@ func TestDevicePulledOut(t *testing.T) {
 // TestTokenDoesNotOpen restarts a module of which one token does not open again. The other one does, and the first as soon
 // as it can. What it refuses is not tried again.
 func TestTokenDoesNotOpen(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name    string

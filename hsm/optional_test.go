@@ -17,6 +17,7 @@ func unknownDevice(t *testing.T, limits string) *hsm.Token {
 }
 
 func TestKeysArriveWithoutOptionalAttributes(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	from := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "source")
 	key := generate(t, from, kinds[0], 1)

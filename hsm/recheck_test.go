@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 func TestRecheckStoresNothing(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	for _, c := range []struct {
 		device, limit string

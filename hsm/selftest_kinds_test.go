@@ -76,6 +76,7 @@ func TestSelfTestSeparatesDirections(t *testing.T) {
 
 // The certificates of a token that stores none are listed, renamed and destroyed with their keys, and move there once it stores them.
 func TestCertificatesInFiles(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	dir := t.TempDir()
 	d := exampleDevice("no-certificates\n")

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // TestBind sees that fields cannot slide into one another.
@@ -86,6 +88,7 @@ func allocated(f func()) uint64 {
 
 // TestMemory decodes short texts that would make long ones in memory.
 func TestMemory(t *testing.T) {
+	testenv.Extended(t)
 	w := newWorld(t)
 	many := strings.Repeat("{},", 4<<20) // as Key 1.4 GiB, as KeyResult 0.5 GiB
 	h := w.header()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/access/review"
@@ -273,6 +274,7 @@ func outsidePages(text string) []base.Page {
 
 // TestEveryPage draws every page in every state, looks at the HTML as a strict reader would, and compares its icons with the sprite.
 func TestEveryPage(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	files, err := base.NewStatic()
 	if err != nil {

@@ -148,6 +148,7 @@ func TestSearchAsRoot(t *testing.T) {
 
 // Before protocol 8 nothing is signed, and the same search must find that.
 func TestSearchFindsForgedApprovals(t *testing.T) {
+	testenv.Extended(t)
 	s := searchAsRoot(t, model.MinProtocol)
 	s.afterEachForgery()
 	for _, what := range []string{"a forged vote of cleo", "a forged password of cleo", "a forged passkey of cleo"} {

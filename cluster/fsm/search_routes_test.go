@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // A search that finds nothing proves little. These routes were open once, and it has to find each where its fix is missing.
@@ -84,6 +85,7 @@ func (k knownRoute) shortest(s *search) route {
 
 // In the log of an earlier protocol, the state machine decides as it was released, and the routes of that protocol are open in it.
 func TestSearchFindsOldRoutes(t *testing.T) {
+	testenv.Extended(t)
 	findRoutes(t, routesOfProtocol3, 3)
 	findRoutes(t, routesOfProtocol7, 7)
 	findRoutes(t, handoutRoutes(), 7)

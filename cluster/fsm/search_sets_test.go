@@ -102,6 +102,7 @@ func TestSearchUnderSet(t *testing.T) {
 
 // The same search must see each kind of harm where two officers act together. Otherwise its silence would prove nothing.
 func TestSearchUnderSetFindsTwoPeople(t *testing.T) {
+	testenv.Extended(t)
 	sc := scenario{setup: setups[0], policies: policySet{name: model.TwoPerson}, people: suspects[:2], protocol: model.Protocol}
 	wanted := []gains{destroysKey, removesToken, changesPolicy, knowsCode, hasRecoveryCode, actsAsAnother}
 	s := searchUnderSet(t, sc, "", ^gains(0))

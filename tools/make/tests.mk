@@ -55,9 +55,10 @@ build vet staticcheck race test-short $(filter-out test-daemons,$(REST)): export
 SHM := $(shell findmnt -bno AVAIL,OPTIONS /dev/shm 2>/dev/null | awk '$$1 > 4e9 && !/noexec/ { print "/dev/shm"; exit }')
 race stress test-short $(filter-out test-deb,$(REST)): export TMPDIR := $(or $(TMPDIR),$(SHM),/tmp)
 
-# Here and in test-packages, the packages that are named first take longest.
+# Here and in test-packages, the packages that are named first take longest. Linking the test programs takes as long as
+# running them, so the project's own tools wait for test-all. Many tests wait, so more programs run than there are cores.
 test-short:
-	$(GO_TEST) -short -p $$(($(CORES) + 1)) ./hsm ./cluster/fsm/... ./cluster ./node ./cmd/keyferry ./webconf ./...
+	$(GO_TEST) -short -p $$(($(CORES) + 3)) ./hsm ./cmd/keyferry ./cluster ./node ./webconf $$($(GO) list -find ./... | grep -v /tools/)
 
 # These have a suite of their own. Only make race runs the packages below cmd/keyferry and webconf/internal with the race detector.
 DAEMONS  := ./cmd/keyferry/...
@@ -93,14 +94,14 @@ test-packages:
 	$(GO_TEST) $(RACE) ./hsm $(call select,concurrent $(SUITES))
 
 test-sequential:
-	$(GO_TEST) $(call select,sequential $(SUITES))
+	$(GO_TEST) $(call select,sequential $(SUITES)) $(call select,without-race)
 
 # The race detector makes whole nodes too slow for all of their tests; make race does that. The marked ones cover packages by hand,
 # automatic synchronization, a lost majority and a restart.
 test-race-nodes:
 	$(GO_TEST) $(RACE) $(subst :, -run ',$(call select,marked race $(NODES)))'
 
-short: deps-short ## make test without its report, and with the results in Go's cache
+short: deps-short ## the tests of make test and the small ones of tools/, without a report, and with the results in Go's cache
 	$(GO) test -short ./...
 
 PACKAGES ?= ./cmd/keyferry ./node ./webconf $$($(GO) list ./... | grep -v /bench$$)
