@@ -5,7 +5,6 @@ package restore
 
 import (
 	"cmp"
-	"compress/gzip"
 	"context"
 	"fmt"
 	"slices"
@@ -17,7 +16,6 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/spares"
@@ -107,7 +105,7 @@ func (rs *Restores) holdersOf(b backupKeys, code *backup.Code) ([]string, error)
 		return names, nil
 	}
 
-	then, err := backupState(b.file, code)
+	then, err := readState(b.file, code)
 	if err != nil {
 		return nil, err
 	}
@@ -199,23 +197,6 @@ func (rs *Restores) collect(ctx context.Context, by cardAsker, lock hsm.Lock, fi
 	defer r.mu.Unlock()
 	r.end = time.AfterFunc(q.Until.Sub(rs.h.Now()), r.close)
 	return r, nil
-}
-
-// backupState reads the state in a backup.
-func backupState(f *backup.File, code *backup.Code) (*state.State, error) {
-	p, err := f.Manifest.Part(backup.KindState)
-	if err != nil {
-		return nil, err
-	}
-	r, err := f.Open(p, code)
-	if err != nil {
-		return nil, err
-	}
-	z, err := gzip.NewReader(r)
-	if err != nil {
-		return nil, err
-	}
-	return state.ReadBackup(z)
 }
 
 func (r *cardRound) close() {

@@ -26,7 +26,7 @@ func domainsIn(file *backup.File, code *backup.Code, packages []*syncpkg.Package
 		return nil, nil
 	}
 
-	then, err := backupState(file, code)
+	then, err := readState(file, code)
 	if err != nil {
 		return nil, err
 	}

@@ -61,7 +61,10 @@ func (rs *Restores) Drill(ctx context.Context, caller callers.Caller, from io.Re
 	}
 	b.spareCards = spareCards
 
-	opened := sync.OnceValues(func() (*state.State, error) { return openState(b.file, code) })
+	opened := sync.OnceValues(func() (*state.State, error) {
+		c, err := Inspect(b.file, code) // a restore needs the other parts as well, so the drill opens them too
+		return c.State, err
+	})
 	plan, err := rs.planDrillTokens(caller, b, opened)
 	if err != nil {
 		return nil, nil, err
@@ -162,20 +165,6 @@ func (rs *Restores) startDrill(d preparedDrill, open func(context.Context) (*hsm
 			return r.sign(ctx, d.id, d.actor)
 		})
 	})
-}
-
-// openState opens the other parts of the backup, which a restore needs as well, and returns the state in it.
-func openState(file *backup.File, code *backup.Code) (*state.State, error) {
-	text := code.Text()
-	defer clear(text)
-	c, err := unlock(file, text)
-	if c != nil {
-		defer c.clear()
-	}
-	if err != nil {
-		return nil, err
-	}
-	return c.State, nil
 }
 
 // learnKeys tells the catalog which keys a backup has. then is the state in it.

@@ -1,4 +1,4 @@
-// This file reads the contents of a backup with its recovery code, without an HSM.
+// This file lets other packages look into a backup with its recovery code, without an HSM.
 
 package restore
 

@@ -1,17 +1,15 @@
-// This file has the first step of a restore of keys. It verifies a backup, compares its keys with the tokens, and rewraps them inside
-// the HSM from the backup key to the slots' transport keys. keys.go has the second step.
+// This file has the first step of a restore of keys. It opens a backup for a person, compares its keys with the tokens, and has them
+// rewrapped for those. keys.go has the second step.
 
 package restore
 
 import (
 	"cmp"
 	"context"
-	"crypto/ecdsa"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
@@ -19,7 +17,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/spares"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -221,14 +218,6 @@ func (rs *Restores) openKeys(actor model.Actor, act string, from io.ReaderAt, si
 	return b, nil
 }
 
-// backupID returns the ID that a file claims before it is verified.
-func (b backupKeys) backupID() string {
-	if b.file == nil {
-		return "unknown"
-	}
-	return acts.Clipped(b.file.Manifest.ID)
-}
-
 // Opened returns the current state of a backup that the actor has opened.
 func (rs *Restores) Opened(actor model.Actor, id string) (Opened, error) {
 	r, err := rs.waiting.find(id, actor, rs.h.Now())
@@ -247,115 +236,6 @@ func (rs *Restores) mayRestore(actor model.Actor, slots []string) error {
 	for _, slot := range slots {
 		if err := state.Authorize(rs.h.State(), actor, rs.h.Name(), model.MaySynchronize, slot); err != nil {
 			return err
-		}
-	}
-	return nil
-}
-
-// backupSchemes are the wrapping schemes that packages in backups may have.
-var backupSchemes = []string{syncpkg.SchemeECDHP521, syncpkg.SchemeECDHPerKey, syncpkg.SchemeOwner}
-
-// backupKeys holds the verified and decrypted packages of a backup. Each key is still wrapped for the backup key.
-type backupKeys struct {
-	file     *backup.File
-	lock     hsm.Lock
-	packages []*syncpkg.Package
-	levels   map[string]int               // by slot: security level of the token that the keys were on
-	domains  map[string]model.Domain      // by slot
-	under    map[string]model.WrappingKey // by slot
-
-	spareCards []spares.File // that came with the request
-	shared     *SharedKey    // likewise; may be nil
-}
-
-// readKeys verifies a backup, its origin, and each package with keys.
-func readKeys(from io.ReaderAt, size int64, code *backup.Code, slots []string) (backupKeys, error) {
-	file, err := backup.Read(from, size)
-	if err != nil {
-		return backupKeys{}, err
-	}
-	return keysOf(file, code, slots)
-}
-
-// keysOf is readKeys for a file that was read.
-func keysOf(file *backup.File, code *backup.Code, slots []string) (b backupKeys, err error) {
-	b.file = file
-	if err := b.file.Believe(code); err != nil {
-		return b, err
-	}
-
-	m := b.file.Manifest
-	switch m.Level {
-	case backup.LevelSecret, backup.LevelCards:
-	case backup.LevelNone:
-		return b, errors.New("this backup contains no keys of HSMs: it was created before the cluster had a key for that")
-	default:
-		return b, fmt.Errorf("the keys in this backup are protected in a way that this version does not know (%s): upgrade Keyferry first", m.Level)
-	}
-
-	if b.lock, err = backups.ReadLock(m.Lock); err != nil {
-		return b, err
-	}
-	if err := b.openPackages(code, slots); err != nil {
-		return b, err
-	}
-
-	if len(b.packages) == 0 {
-		return b, errors.New("this backup contains no keys")
-	}
-	if b.under, err = wrappingKeysIn(b.file, code, b.packages); err != nil {
-		return b, err
-	}
-	b.domains, err = domainsIn(b.file, code, b.packages)
-	return b, err
-}
-
-// openPackages reads the packages of some slots, or of all if none is named.
-func (b *backupKeys) openPackages(code *backup.Code, slots []string) error {
-	m := b.file.Manifest
-	private, err := code.Key()
-	if err != nil {
-		return err
-	}
-
-	signer, ok := b.file.Identity.PublicKey.(*ecdsa.PublicKey)
-	if !ok {
-		return errors.New("the identity certificate in the backup has no EC key")
-	}
-
-	trust := func(clusterID, node, _ string) (*ecdsa.PublicKey, error) {
-		if clusterID != m.Cluster.ID || node != m.Node {
-			return nil, errors.New("it is not from the node that created the backup")
-		}
-		return signer, nil
-	}
-
-	b.levels = map[string]int{}
-	var there []string
-	for _, p := range m.Parts {
-		if p.Kind != backup.KindKeys {
-			continue
-		}
-
-		there = append(there, p.Slot)
-		if len(slots) > 0 && !slices.Contains(slots, p.Slot) {
-			continue
-		}
-
-		pkg, err := syncpkg.Open(b.file.Raw(p), syncpkg.Opener{Receiver: backups.Receiver, Now: m.Created, Trust: trust, Private: private})
-		if err == nil && (pkg.Head.Header.Slot != p.Slot || len(pkg.Content.Keys) != p.Keys || !slices.Contains(backupSchemes, pkg.Content.Scheme)) {
-			err = errors.New("it has other keys than the backup says")
-		}
-		if err != nil {
-			return fmt.Errorf("part %s of the backup: %w", p.Name, err)
-		}
-		b.packages = append(b.packages, pkg)
-		b.levels[p.Slot] = max(b.levels[p.Slot], p.Guard)
-	}
-
-	for _, slot := range slots {
-		if !slices.Contains(there, slot) {
-			return fmt.Errorf("this backup has no keys of slot %q; it has keys of: %s", slot, cmp.Or(strings.Join(slices.Compact(there), ", "), "no slot"))
 		}
 	}
 	return nil
@@ -401,111 +281,4 @@ func (rs *Restores) compareKeys(ctx context.Context, p *syncpkg.Package, chains 
 		return cmp.Or(cmp.Compare(a.Key.Label, b.Key.Label), cmp.Compare(a.Key.ID, b.Key.ID))
 	})
 	return v
-}
-
-// openBackupKey opens the backup key in the HSM of this node. The caller closes it.
-func (rs *Restores) openBackupKey(ctx context.Context, lock hsm.Lock, code *backup.Code) (*hsm.Opening, error) {
-	admin, err := rs.deps.Admin()
-	if err != nil {
-		return nil, err
-	}
-
-	scalar, err := code.Share()
-	if err != nil {
-		return nil, err
-	}
-	defer clear(scalar)
-
-	opening, err := admin.OpenLock(ctx, lock)
-	if err != nil {
-		return nil, err
-	}
-	if err = opening.TakeWith(ctx, 0, scalar); err == nil {
-		err = opening.Open(ctx)
-	}
-	if err != nil {
-		opening.Close()
-		return nil, err
-	}
-	return opening, nil
-}
-
-// rewrapWithCode opens the backup key and rewraps the package keys for the slots of this node.
-func (rs *Restores) rewrapWithCode(ctx context.Context, b backupKeys, code *backup.Code, packages []*syncpkg.Package) ([]part, error) {
-	opening, err := rs.openBackupKey(ctx, b.lock, code)
-	if err != nil {
-		return nil, err
-	}
-	defer opening.Close()
-	return rs.rewrapPackages(ctx, opening, b, packages)
-}
-
-// rewrapPackages rewraps the package keys with an open backup key.
-func (rs *Restores) rewrapPackages(ctx context.Context, opening *hsm.Opening, b backupKeys, packages []*syncpkg.Package) (parts []part, err error) {
-	for _, p := range packages {
-		part, err := rs.rewrapPackage(ctx, opening, b, p)
-		if err != nil {
-			return nil, fmt.Errorf("the keys of slot %q: %w", p.Head.Header.Slot, err)
-		}
-		parts = append(parts, part)
-	}
-	return parts, nil
-}
-
-// rewrapPackage readdresses a package from the backup key to this node. Its keys stay wrapped as they are, unless their domain was replaced.
-func (rs *Restores) rewrapPackage(ctx context.Context, opening *hsm.Opening, b backupKeys, p *syncpkg.Package) (part, error) {
-	h := p.Head.Header
-	me := rs.h.Name()
-	next := syncpkg.Header{ID: syncpkg.NewID(), Cluster: rs.h.State().Cluster.ID, Source: me, Slot: h.Slot}
-	if underWrappingKey(p) {
-		return part{header: next, bundles: []rewrap.Bundle{{Keys: p.Content.Keys}}, level: b.levels[h.Slot]}, nil
-	}
-
-	transport, err := rs.transportKey(ctx, h.Slot)
-	if err != nil {
-		return part{}, err
-	}
-
-	to := rewrap.Address{Header: next, Receiver: me, Transport: transport.Public}
-	content := p.Content
-	if content.Keys, err = rs.convertKeys(ctx, opening, b, h.Slot, content.Keys); err != nil {
-		return part{}, err
-	}
-	bundles, err := rewrap.PackageKeys(ctx, opening, addressOf(p, b.lock), to, rewrap.Split(content, backups.Receiver)...)
-	return part{header: next, bundles: bundles, level: b.levels[h.Slot]}, explainNoRelay(err)
-}
-
-// checkRewrap returns an error if keys cannot be rewrapped from the backup key to the token of a slot.
-func (rs *Restores) checkRewrap(ctx context.Context, b backupKeys, slot string) error {
-	if k, needed := b.under[slot]; needed {
-		return rs.checkWrappingKey(ctx, slot, k)
-	}
-	transport, err := rs.transportKey(ctx, slot)
-	if err != nil {
-		return err
-	}
-	return explainNoRelay(rewrap.CheckRelay(ctx, rs.deps.Admin, transport.Public))
-}
-
-// explainNoRelay adds advice to rewrap.ErrNoRelay.
-func explainNoRelay(err error) error {
-	if errors.Is(err, rewrap.ErrNoRelay) {
-		return acts.Refuse("%w. Allow that mechanism on the admin token, or use another node", err)
-	}
-	return err
-}
-
-// addressOf returns the address for which the keys in a package of a backup are wrapped.
-func addressOf(p *syncpkg.Package, lock hsm.Lock) rewrap.Address {
-	return rewrap.Address{Header: p.Head.Header, Receiver: backups.Receiver, Transport: lock.Public}
-}
-
-// transportKey returns the transport key by which the token of a slot takes keys from backups.
-func (rs *Restores) transportKey(ctx context.Context, slot string) (rewrap.TransportKey, error) {
-	token, err := rs.deps.Slots.Token(slot)
-	if err != nil {
-		return rewrap.TransportKey{}, err
-	}
-	me := rs.h.Name()
-	return rewrap.EnsureTransportKey(ctx, token, me, coverage.Schemes(rs.h.State().Slots[slot].Seats[me].Opens), hsm.Scheme)
 }

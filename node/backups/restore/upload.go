@@ -1,12 +1,10 @@
-// This file prepares the restore of a lost cluster on a node that belongs to none. It holds the uploaded backup, previews it, and
-// checks the recovery code and the passwords of the people who restore it.
+// This file prepares the restore of a lost cluster on a node that belongs to none. It holds the uploaded backup and its recovery
+// code, and previews what they restore.
 
 package restore
 
 import (
-	"compress/gzip"
 	"context"
-	"encoding/json"
 	"io"
 	"maps"
 	"os"
@@ -18,9 +16,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/rehearse"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -93,12 +89,6 @@ type Account struct {
 type Approval struct {
 	Needs int    `json:"needs"`
 	Role  string `json:"role"`
-}
-
-// Credentials are the name and password of an account in a backup.
-type Credentials struct {
-	Name     string `json:"name"`
-	Password string `json:"password"`
 }
 
 // Take stores an uploaded backup and checks it as far as possible without the recovery code.
@@ -292,87 +282,6 @@ func (u *Upload) Current() (ClusterView, bool) {
 	return u.publicView(), true
 }
 
-// Contents holds the parts of a backup that the recovery code has verified.
-type Contents struct {
-	From    *backup.File
-	State   *state.State
-	Secrets backups.Secrets // of the node that created Own
-	Own     *backup.File    // From, unless UseOwn has named another; its parts cannot be read
-	Code    *backup.Code
-	Keys    []model.FoundKey // which backups have the keys
-
-	Decided func() // discards the upload once the node is committed to it
-}
-
-func (c *Contents) clear() {
-	c.Secrets.Clear()
-	if c.Code != nil {
-		c.Code.Clear()
-	}
-}
-
-// unlock opens a backup. The caller clears the result.
-func unlock(from *backup.File, typed []byte) (*Contents, error) {
-	if from == nil {
-		return nil, acts.Refuse("no backup was brought to this node, or it was too long ago: bring the file first")
-	}
-
-	c := &Contents{From: from, Own: from}
-	var err error
-	if c.Code, err = backup.ParseCode(typed); err != nil {
-		return c, acts.Refusing(err)
-	}
-	if err := from.Believe(c.Code); err != nil {
-		return c, acts.Refusing(err)
-	}
-	if c.State, err = readState(from, c.Code); err != nil {
-		return c, err
-	}
-	if err := readPart(from, backup.KindNode, c.Code, func(r io.Reader) error { return json.NewDecoder(r).Decode(&c.Secrets) }); err != nil {
-		return c, err
-	}
-
-	if m := from.Manifest; c.State.Cluster.ID != m.Cluster.ID || c.Secrets.Node != m.Node || c.State.Nodes[m.Node].Name == "" {
-		return c, acts.Refuse("the parts of the backup are not of one cluster and node: it cannot be restored")
-	}
-	return c, nil
-}
-
-// readState reads the state of the cluster in a backup.
-func readState(from *backup.File, code *backup.Code) (s *state.State, err error) {
-	err = readPart(from, backup.KindState, code, func(r io.Reader) error {
-		z, err := gzip.NewReader(r)
-		if err != nil {
-			return err
-		}
-		if s, err = state.ReadBackup(z); err != nil {
-			return err
-		}
-		return z.Close()
-	})
-	return s, err
-}
-
-// readPart passes a part of a backup to read, and then reads it to its end, where its digest is compared again.
-func readPart(from *backup.File, kind string, code *backup.Code, read func(io.Reader) error) error {
-	p, err := from.Manifest.Part(kind)
-	if err != nil {
-		return acts.Refusing(err)
-	}
-
-	r, err := from.Open(p, code)
-	if err == nil {
-		err = read(r)
-	}
-	if err == nil {
-		_, err = io.Copy(io.Discard, r)
-	}
-	if err != nil {
-		return acts.Refuse("the part %s of the backup cannot be read: %w", kind, err)
-	}
-	return nil
-}
-
 // preview describes what the uploaded backup would restore.
 func (u *Upload) preview(ctx context.Context, code []byte, rehearsal bool) (ClusterView, error) {
 	defer clear(code)
@@ -431,34 +340,4 @@ func (u *Upload) preview(ctx context.Context, code []byte, rehearsal bool) (Clus
 		v.Obstacle = err.Error()
 	}
 	return v, nil
-}
-
-// checkRestorers checks the restorers' passwords against the backup, and that they can finish the restore.
-func checkRestorers(ctx context.Context, s *state.State, restorers []Credentials) ([]string, error) {
-	open := []string{}
-	for _, p := range restorers {
-		a, known := s.Accounts[p.Name]
-		if a.IsCompany() {
-			return nil, acts.Refuse("the account %q uses the company login, which takes no part in a restore: use a local account", p.Name)
-		}
-
-		right, err := people.Knows(ctx, a, p.Password)
-		if err != nil {
-			return nil, err
-		}
-		if !right || !known {
-			return nil, acts.Refuse("the account name %q or its password is wrong: enter the password that was valid at backup time", acts.Clipped(p.Name))
-		}
-		if a.MustChange {
-			return nil, acts.Refuse("the account %q had a temporary password when the backup was created, so it proves nothing", p.Name)
-		}
-		if !slices.Contains(open, p.Name) {
-			open = append(open, p.Name)
-		}
-	}
-
-	if why := fsm.CheckRestorers(s, open); why != nil {
-		return nil, acts.Refuse("%v", why) // invalid input, not a denial of access to the page
-	}
-	return open, nil
 }

@@ -25,7 +25,7 @@ func wrappingKeysIn(file *backup.File, code *backup.Code, packages []*syncpkg.Pa
 		return nil, nil
 	}
 
-	then, err := backupState(file, code)
+	then, err := readState(file, code)
 	if err != nil {
 		return nil, err
 	}
