@@ -39,42 +39,21 @@ With --closed, the client can use keys only after "keyferry clients open".`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			n.Name = args[0]
-			n.NewKeys = newKeysValue(n.NewKeys)
-			if !c.Flags().Changed("per-minute") {
-				n.PerMinute = 0 // the default depends on the kind
-			}
-			if n.UsesOfKeys || !c.Flags().Changed("purpose") {
-				n.Uses = nil // the node decides
-			}
-
-			if file != "" {
-				var err error
-				if n.Certificate, err = base.ReadClientCertificate(file); err != nil {
-					return err
-				}
-			}
-
-			var made api.AddSigningClientResponse
-			err := a.Ensure(c, func() (*base.Existing, error) { return existingClient(a, c, n) }, func() (err error) {
-				made, err = api.AddSigningClient.Call(c.Context(), a.Client(), n)
-				return showCredential(a, made, err)
-			})
-			switch {
-			case err != nil:
-				return err
-			case made.Name == "": // it existed already
-				return checkExisting(c, a, n.Name)
-			}
-			return checkKeys(c, a, made.Name, made.Unusable)
+			return createClient(c, a, n, file)
 		},
 	}
 
+	addNewClientFlags(c, &n, &file)
+	return base.AddIfNotExistsFlag(c)
+}
+
+func addNewClientFlags(c *cobra.Command, n *signing.NewClient, file *string) {
 	f := c.Flags()
 	f.StringVar(&n.Slot, "slot", "", "`label` of the slot")
 	f.StringArrayVar(&n.Keys, "key", nil, "label, ID or fingerprint of a `key`; repeat it for several")
 	f.BoolVar(&n.AllKeys, "all-keys", false, allKeysUsage)
 	f.StringSliceVar(&n.Uses, "purpose", []string{model.UseOther}, "`purposes` of keys that it may use: ca, ocsp or other; with --on-nodes, all by default")
-	f.StringVar(&file, "certificate", "", "`file` with the client certificate of the program, instead of a client secret")
+	f.StringVar(file, "certificate", "", "`file` with the client certificate of the program, instead of a client secret")
 	f.IntVar(&n.Days, "days", 0, "how many `days` it is valid (default: a year, but not longer than the certificate)")
 	f.IntVar(&n.PerMinute, "per-minute", signing.DefaultPerMinute,
 		fmt.Sprintf("`requests` per minute that each node accepts; with the PKCS#11 module the default is %d", signing.DefaultPKCS11PerMinute))
@@ -94,7 +73,37 @@ With --closed, the client can use keys only after "keyferry clients open".`,
 	c.MarkFlagsMutuallyExclusive("on-nodes", "replicas")
 	c.MarkFlagsMutuallyExclusive("on-nodes", "pkcs11")
 	usesOfKeysFlag(c, &n.UsesOfKeys)
-	return base.AddIfNotExistsFlag(c)
+}
+
+// createClient creates the client that the flags describe. file has its certificate, if it is not empty.
+func createClient(c *cobra.Command, a *base.App, n signing.NewClient, file string) error {
+	n.NewKeys = newKeysValue(n.NewKeys)
+	if !c.Flags().Changed("per-minute") {
+		n.PerMinute = 0 // the default depends on the kind
+	}
+	if n.UsesOfKeys || !c.Flags().Changed("purpose") {
+		n.Uses = nil // the node decides
+	}
+
+	if file != "" {
+		var err error
+		if n.Certificate, err = base.ReadClientCertificate(file); err != nil {
+			return err
+		}
+	}
+
+	var made api.AddSigningClientResponse
+	err := a.Ensure(c, func() (*base.Existing, error) { return existingClient(a, c, n) }, func() (err error) {
+		made, err = api.AddSigningClient.Call(c.Context(), a.Client(), n)
+		return showCredential(a, made, err)
+	})
+	switch {
+	case err != nil:
+		return err
+	case made.Name == "": // it existed already
+		return checkExisting(c, a, n.Name)
+	}
+	return checkKeys(c, a, made.Name, made.Unusable)
 }
 
 // checkExisting gives a repeated command the same finding as its first run.
