@@ -5,7 +5,6 @@ import (
 	"context"
 	"net/url"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/callers"
@@ -116,9 +115,8 @@ func (q DestinationSettings) destination(name string, old model.Destination) (d 
 
 // checkFixed refuses a destination that this node would ignore.
 func (m *Manager) checkFixed(d model.Destination) error {
-	fixed := m.Fixed()
-	if i := slices.IndexFunc(fixed, func(f Fixed) bool { return f.Name == d.Name || f.Address == d.Address }); i >= 0 {
-		return invalid("name", "the destination %s in the configuration file of %s has this name or address", fixed[i].Name, m.node)
+	if f := Replacement(m.Fixed(), d); f != nil {
+		return invalid("name", "the destination %s in the configuration file of %s has this name or address", f.Name, m.node)
 	}
 	if d.Name == backups.BuiltIn {
 		return invalid("name", "%s is the built-in destination in the data directory: choose another name", d.Name)

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -41,6 +42,16 @@ type Deps struct {
 type Fixed struct {
 	Name    string `json:"name"`
 	Address string `json:"address"`
+}
+
+// Replacement returns the one among the fixed destinations of a node that it uses in place of an added one, or nil.
+func Replacement(fixed []Fixed, added model.Destination) *Fixed {
+	for _, f := range fixed {
+		if f.Name == added.Name || f.Address == added.Address {
+			return &f
+		}
+	}
+	return nil
 }
 
 // NewManager returns the Manager of a member.

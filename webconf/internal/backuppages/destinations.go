@@ -28,8 +28,9 @@ const (
 // A destinationView is a destination on all nodes that have it. A destination is either added, and then stored in the cluster for all nodes,
 // or fixed, which means set in a node's configuration file.
 type destinationView struct {
-	model.Destination      // of a fixed destination only the name, and the address if this node has it
-	Added, BuiltIn    bool // BuiltIn: the node's data directory, which is used if there is no other destination
+	model.Destination                 // of a fixed destination only the name, and the address if this node has it
+	Added, BuiltIn    bool            // BuiltIn: the node's data directory, which is used if there is no other destination
+	Replacement       *outbound.Fixed // what this node uses in place of an added destination
 	Runs              []situation.BackupRow
 	Choice            base.NodeChoice // the nodes on which to test it
 }
@@ -54,7 +55,7 @@ func destinationsPage(c *base.Call) error {
 func DestinationViews(s *state.State, fixed []outbound.Fixed, rows []situation.BackupRow) (list []destinationView) {
 	views := map[string]destinationView{}
 	for name, d := range s.Destinations {
-		views[name] = destinationView{Destination: d, Added: true}
+		views[name] = destinationView{Destination: d, Added: true, Replacement: outbound.Replacement(fixed, d)}
 	}
 
 	for _, f := range fixed {
