@@ -249,6 +249,7 @@ func TestRollOver(t *testing.T) {
 
 	created := b.post("/slots/CA/new-key", "label", "next", "type", "ec-p256", "use", model.UseCA, "certificate", "yes", "like", old)
 	certify := b.follow(created)
+	certify.wants(t, http.StatusOK, "can take this CA key")
 	certify.has(t, `value="Old Root"`, `name="like" value="`+old, `value="self" checked`)
 	next := a.fingerprint(t, "next")
 	b.post(paths.Certificate("CA", old)+"/sign/preview", "link", next).wants(t, http.StatusConflict, "has no CA certificate")

@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage/sealing"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keysync"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 func keyRoutes() []route {
@@ -102,7 +103,13 @@ func listKeyTypes(c *call, q api.SlotRef) ([]issuing.KeyType, error) {
 
 func createKey(c *call, q api.CreateKeyRequest) (issuing.Created, error) {
 	c.extendDeadline(httpserve.CreateKeyTimeout)
-	return c.m.Issuing.CreateWith(context.WithoutCancel(c.ctx), c.caller(), q.Slot, q.NewKey, q.OnDevice)
+	made, err := c.m.Issuing.CreateWith(context.WithoutCancel(c.ctx), c.caller(), q.Slot, q.NewKey, q.OnDevice)
+	if err != nil || made.NotExtractable {
+		return made, err
+	}
+
+	made.Warning = strings.TrimSpace(made.Warning + " " + slots.NewKeyWarning(c.m.State(), made.Slot, made.Fingerprint))
+	return made, nil
 }
 
 func getTransportKey(c *call, q api.SlotRef) (api.GetTransportKeyResponse, error) {

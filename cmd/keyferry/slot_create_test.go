@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -118,4 +119,12 @@ func TestSlotDefaults(t *testing.T) {
 		t.Errorf("allowing CA keys that the code takes: %v", err)
 	}
 	first.must("", "slots", "purposes", "no-ca", "--allow", "ca", "--domain=false")
+
+	has("open", create("open --mode manual --domain=false --node node1"), 1, false, false)
+	for slot, warns := range map[string]bool{"open": true, "plain": false, "known": false} {
+		made := answerOf[issuing.Created](first, "keys", "create", slot, "root")
+		if strings.Contains(made.Warning, "can take this CA key") != warns {
+			t.Errorf("a CA key in slot %s has the warning %q", slot, made.Warning)
+		}
+	}
 }

@@ -94,3 +94,36 @@ func TestDomainProtectsOnlyTokensThatHaveJoined(t *testing.T) {
 		t.Errorf("after the join, the application exposes %v", exposed)
 	}
 }
+
+func TestWarningOfANewKey(t *testing.T) {
+	manual := model.Seat{Mode: model.Manual}
+	generated := model.Seat{Mode: model.Generated}
+	for name, c := range map[string]struct {
+		slot  model.Slot
+		other model.Seat // beside a token with a generated code
+		app   model.App
+		use   string
+		warns bool
+	}{
+		"only the nodes know the codes": {other: generated, use: model.UseCA},
+		"people know a code":            {other: manual, use: model.UseCA, warns: true},
+		"an adopted token":              {other: model.Seat{Mode: model.Generated, Adopted: true}, use: model.UseCA, warns: true},
+		"an application": {other: generated, use: model.UseCA, warns: true,
+			app: model.App{Slots: []string{"ca"}, Delivery: model.Delivery{Kind: model.DeliverFile}}},
+
+		"no CA key":       {other: manual},
+		"a key domain":    {other: manual, use: model.UseCA, slot: model.Slot{Domain: model.Domain{ID: "domain"}}},
+		"non-extractable": {other: manual, use: model.UseCA, slot: model.Slot{Sync: model.SyncPolicy{Seal: true}}},
+		"a wrapping key": {other: model.Seat{Mode: model.Manual, WrappingKey: "dkek"}, use: model.UseCA,
+			slot: model.Slot{WrappingKeys: []model.WrappingKey{{ID: "dkek"}}}},
+	} {
+		c.slot.Seats = map[string]model.Seat{"node1": generated, "node2": c.other}
+		keys := model.Inventory{}.WithKeys(map[string]model.Held{"ab": {Fingerprint: "ab", Class: model.PrivateKey, Use: c.use}})
+		s := &state.State{Slots: map[string]model.Slot{"ca": c.slot}, Apps: map[string]model.App{"ejbca": c.app},
+			Keys: map[string]map[string]model.Inventory{"ca": {"node1": keys}}}
+
+		if got := NewKeyWarning(s, "ca", "ab"); (got != "") != c.warns {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}

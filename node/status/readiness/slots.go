@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/figures"
 	"github.com/keyferry/keyferry/node/status/paths"
 )
@@ -69,7 +70,7 @@ func (s *survey) keyDomain() finding {
 		applies = true
 		for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 			inDomain := slot.Domain.ID != "" && !slot.OutsideDomain(node)
-			if !inDomain && !slot.Sync.Seal && s.codeIsKnown(slot, node) {
+			if !inDomain && !slot.Sync.Seal && slots.CodeIsKnown(s.State, label, node) {
 				facts = append(facts, tokenFact(slot, node, "has a known code and no key domain"))
 			}
 		}
@@ -99,20 +100,6 @@ func (s *survey) explainDomain(open []fact) Advice {
 // nodesOf returns the sorted names of the nodes that have a slot.
 func (s *survey) nodesOf(label string) []string {
 	return slices.Sorted(maps.Keys(s.State.Slots[label].Seats))
-}
-
-// codeIsKnown reports whether a person or an application has the code of a token.
-func (s *survey) codeIsKnown(slot model.Slot, node string) bool {
-	if seat := slot.Seats[node]; seat.Mode == model.Manual || seat.Adopted || len(seat.KnownTo.Items()) > 0 {
-		return true
-	}
-
-	for _, app := range s.State.Apps {
-		if app.Delivery.Delivers() && app.On(node) && slices.Contains(app.Slots, slot.Label) {
-			return true
-		}
-	}
-	return false
 }
 
 func (s *survey) spareCode() finding {

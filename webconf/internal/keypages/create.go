@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -178,6 +179,9 @@ func createKey(c *base.Call) error {
 		note = strings.TrimSpace(note + " " + newKeySyncNote(c.Member.State(), made))
 	}
 
+	if warning := slots.NewKeyWarning(c.Member.State(), slot, made.Fingerprint); warning != "" && !made.NotExtractable {
+		c.Warn(warning)
+	}
 	if made.Limit != "" {
 		c.Warn(made.Limit)
 	}
