@@ -159,6 +159,7 @@ func readinessPages(v *situation.Situation, text string) []base.Page {
 	advice := readiness.Advice{Detail: text, Action: text, Path: "/slots"}
 	open := readiness.Item{ID: "hardware", Title: "Open", State: readiness.Open, Risk: text, Advice: advice, Slots: []string{text, "b"}, Acceptances: accepted}
 	r := readiness.ReportOf(v)
+	r.AcceptedKeys = 2
 	r.Items = append(r.Items, open, readiness.Item{ID: "a", Title: "Accepted", State: readiness.Accepted, Advice: advice, Acceptances: accepted},
 		readiness.Item{ID: "b", Title: "Closed", State: readiness.Closed, Advice: advice, Unconfirmed: true})
 

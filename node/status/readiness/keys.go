@@ -24,6 +24,15 @@ func (s *survey) key() finding {
 		Command: s.runOnOneOf("keyferry keys create SLOT LABEL", []string{node})})
 }
 
+func (s *survey) acceptedKeys() (n int) {
+	for i := range s.Coverage {
+		if s.Coverage[i].Accepted != nil {
+			n++
+		}
+	}
+	return n
+}
+
 // whichKey keeps people from creating a key that matters before backups and the two-person rule protect it.
 func (s *survey) whichKey() string {
 	switch {

@@ -33,6 +33,9 @@ type Report struct {
 	Open     int    `json:"open"`               // How many of them are open.
 	CAKeys   bool   `json:"ca_keys"`            // Whether the cluster has the key of a CA.
 	Outdated bool   `json:"outdated,omitempty"` // Whether this node may lack the latest changes, as without a majority.
+
+	// How many keys are accepted as staying in their HSMs. They belong to no item, and never keep the cluster from being ready.
+	AcceptedKeys int `json:"accepted_keys,omitempty"`
 }
 
 // An Item is one step of the setup, or one weakness.
@@ -78,6 +81,7 @@ func Of(v *situation.Situation, alerts []situation.Alert) (*figures.Cluster, Rep
 		}
 	}
 	r.Open = len(r.In(Open))
+	r.AcceptedKeys = s.acceptedKeys()
 
 	if verdict := &s.figures.Verdict; r.Urgent() && verdict.Tone == words.OK {
 		*verdict = figures.Neutral(verdict.Word)
@@ -114,15 +118,35 @@ func (r Report) Find(id string) (Item, bool) {
 // Summary answers the question whether the cluster is ready, without a full stop.
 // It gives no total, because items come and go with slots and nodes.
 func (r Report) Summary() string {
-	switch accepted := len(r.In(Accepted)); {
+	switch accepted := r.accepted(); {
 	case r.Open > 0:
 		return fmt.Sprintf("Not ready for production: %s %s open", text.Plural(r.Open, "item"), words.Are(r.Open))
 	case r.Outdated:
 		return "No item was open, but this node may lack the latest changes"
-	case accepted > 0:
-		return "Ready for production, with " + text.Plural(accepted, "accepted risk")
+	case len(accepted) > 0:
+		return "Ready for production, with " + text.And(accepted)
 	}
 	return "Ready for production: all items are closed"
+}
+
+// accepted counts what people have accepted, in words.
+func (r Report) accepted() (counts []string) {
+	if n := len(r.In(Accepted)); n > 0 {
+		counts = append(counts, text.Plural(n, "accepted risk"))
+	}
+	if r.AcceptedKeys > 0 {
+		counts = append(counts, text.Plural(r.AcceptedKeys, "accepted key"))
+	}
+	return counts
+}
+
+// AcceptedKeysText states the risk of the accepted keys. It is empty if there are none.
+func (r Report) AcceptedKeysText() string {
+	if r.AcceptedKeys == 0 {
+		return ""
+	}
+	return "Keyferry cannot copy " + text.Plural(r.AcceptedKeys, "accepted key") + ". " +
+		"Such a key works only while a node that has it runs, and may be lost with its HSM."
 }
 
 // Text returns the acceptance as a sentence.

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/cluster/views"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -282,5 +283,24 @@ func TestItemsOfAnOfflineMachine(t *testing.T) {
 	}
 	if got := strings.Join(ids, " "); got != "recovery-code slot hardware key-domain backup-cards key officers second-factor two-person" {
 		t.Errorf("it has %s", got)
+	}
+}
+
+func TestAcceptedKeysAreCounted(t *testing.T) {
+	v := hardened()
+	v.Coverage = []coverage.KeyCoverage{{Slot: "ca"}, {Slot: "ca", Accepted: &model.Acceptance{}}}
+	r := ReportOf(v)
+	if r.AcceptedKeys != 1 || !strings.Contains(r.AcceptedKeysText(), "1 accepted key") {
+		t.Errorf("%d accepted keys: %q", r.AcceptedKeys, r.AcceptedKeysText())
+	}
+
+	for want, r := range map[string]Report{
+		"Ready for production: all items are closed":                     {},
+		"Ready for production, with 1 accepted key":                      {AcceptedKeys: 1},
+		"Ready for production, with 1 accepted risk and 2 accepted keys": {AcceptedKeys: 2, Items: []Item{{State: Accepted}}},
+	} {
+		if got := r.Summary(); got != want || !r.Ready() {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

@@ -95,6 +95,12 @@ func readinessRows(r readiness.Report, row func(...any)) {
 		}
 	}
 
+	if text := r.AcceptedKeysText(); text != "" {
+		row("")
+		base.PrintParagraph("", text, row)
+		row("    keyferry keys list --show accepted")
+	}
+
 	var closed []string
 	for _, item := range r.In(readiness.Closed) {
 		if item.Unconfirmed {

@@ -61,7 +61,8 @@ lists such keys that nodes lack, and "keyferry backup coverage" those that backu
 				return err
 			}
 
-			_, err = fmt.Fprintf(a.Out, "The key with the fingerprint %s stays on %s and is no longer reported.\n", k.Key.Fingerprint, strings.Join(k.Holders, ", "))
+			_, err = fmt.Fprintf(a.Out, "The key with the fingerprint %s stays on %s and is no longer reported as missing.\n",
+				k.Key.Fingerprint, strings.Join(k.Holders, ", "))
 			if before.BackedUp.Status != "" {
 				fmt.Fprintf(a.Out, "Without its HSM, it %s.\n", base.Printable(before.BackedUp.Words()))
 			}
