@@ -144,9 +144,20 @@ func (n *nodeRuns) advance(i int) {
 	n.as(r, func() {
 		r.resume()
 		if r.err != nil && !n.a.endsAll(r.err) {
-			fmt.Fprintf(n.a.Err, "Error on %s: %s\n", r.node, Printable(r.err.Error()))
+			fmt.Fprintf(n.a.Err, "Error on %s: %s\n", r.node, n.errorText(i))
 		}
 	})
+}
+
+// errorText returns the error of a run, or names the earlier node that has shown the same text.
+func (n *nodeRuns) errorText(i int) string {
+	text := n.runs[i].err.Error()
+	for _, earlier := range n.runs[:i] {
+		if earlier.err != nil && earlier.err.Error() == text {
+			return "the same as on " + earlier.node
+		}
+	}
+	return Printable(text)
 }
 
 // mayBeWrongCode reports whether a run has ended with an error after which no other token must get the code.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -115,6 +116,24 @@ func TestCommandForSeveralNodesIsAJob(t *testing.T) {
 		if (err == nil) != (want.err == "") || (err != nil && !strings.Contains(err.Error(), want.err)) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestErrorOfSeveralNodesIsShownOnce(t *testing.T) {
+	noCode := api.Error{Code: api.Refused, Message: "there is no recovery code"}
+	daemon := &jobDaemon{refusals: map[string]api.Error{"a": noCode, "b": {Code: api.Refused, Message: "no"}, "c": noCode}}
+
+	var errs bytes.Buffer
+	app := New(nil, io.Discard, &errs, "test")
+	app.Node = daemon.client(t)
+	err := app.runOnEach("a", []string{"a", "b", "c"}, func() error {
+		_, err := api.CreateSlot.Call(t.Context(), app.Client(), slots.Request{NewSlot: slots.NewSlot{Label: "ca"}})
+		return err
+	})
+
+	const want = "Error on a: there is no recovery code\nError on b: no\nError on c: the same as on a\n"
+	if err == nil || errs.String() != want {
+		t.Errorf("%v:\n%s", err, &errs)
 	}
 }
 
