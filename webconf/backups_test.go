@@ -133,7 +133,8 @@ func drillPages(v *situation.Situation, text string) []base.Page {
 
 // restorePages are those of a new node that goes on with a backup.
 func restorePages(text string) (list []base.Page) {
-	v := restore.ClusterView{Cluster: text, Node: "node1", Created: time.Now(), Nodes: []string{"node1"}, People: []restore.Account{{Name: text}, {Name: "b"}}}
+	v := restore.ClusterView{Cluster: text, Node: "node1", Created: time.Now(), Nodes: []string{"node1"},
+		People: []restore.Account{{Name: text}, {Name: "b"}, {Name: "dora", Company: true}}}
 	same := v
 	obstacle := v
 	same.SameHSM = true

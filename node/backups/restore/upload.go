@@ -83,6 +83,17 @@ type Account struct {
 	FullName string   `json:"full_name,omitempty"`
 	Roles    []string `json:"roles"`
 	Disabled bool     `json:"disabled,omitempty"`
+	Company  bool     `json:"company,omitempty"` // it uses the company login, and so cannot take part in a restore
+}
+
+// CompanyAccounts returns the company accounts that the restore disables.
+func (v ClusterView) CompanyAccounts() (names []string) {
+	for _, a := range v.People {
+		if a.Company && !a.Disabled {
+			names = append(names, a.Name)
+		}
+	}
+	return names
 }
 
 // Approval is the requirement of the policy on accounts, besides a security officer.
@@ -314,7 +325,7 @@ func (u *Upload) preview(ctx context.Context, code []byte, rehearsal bool) (Clus
 
 	for _, name := range slices.Sorted(maps.Keys(c.State.Accounts)) {
 		a := c.State.Accounts[name]
-		who := Account{Name: name, FullName: a.FullName, Disabled: a.Disabled, Roles: []string{}}
+		who := Account{Name: name, FullName: a.FullName, Disabled: a.Disabled, Company: a.IsCompany(), Roles: []string{}}
 		for _, r := range a.Roles {
 			who.Roles = append(who.Roles, r.String())
 		}

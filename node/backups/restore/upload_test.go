@@ -153,6 +153,24 @@ func TestWhoCanRestoreACluster(t *testing.T) {
 	}
 }
 
+func TestPreviewNamesTheCompanyAccountsThatItDisables(t *testing.T) {
+	t.Parallel()
+	const issuer = "https://login.example.com"
+	s := lostCluster()
+	s.Accounts["dora"] = model.Account{Name: "dora", Binding: model.Binding{Issuer: issuer, Subject: "7"}}
+	s.Accounts["gone"] = model.Account{Name: "gone", Binding: model.Binding{Issuer: issuer, Subject: "8"}, Disabled: true}
+
+	u := upload(t, backupOf(t, s))
+	if err := u.Unlock(t.Context(), []byte(recoveryCode)); err != nil {
+		t.Fatal(err)
+	}
+
+	v, _ := u.Unlocked()
+	if got := v.CompanyAccounts(); len(got) != 1 || got[0] != "dora" {
+		t.Errorf("the company accounts are %q", got)
+	}
+}
+
 // One record commits the restore. A start after a crash can finish it only if the file is there by then.
 func TestBackupIsKeptBeforeTheRestoreIsCommitted(t *testing.T) {
 	t.Parallel()

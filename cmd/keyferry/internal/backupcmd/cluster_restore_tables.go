@@ -126,6 +126,10 @@ func restorePreview(v restore.ClusterView) []string {
 		lines = append(lines, "Who has to take part: "+who+". The accounts of those who do not will be disabled.")
 	}
 
+	if names := v.CompanyAccounts(); len(names) > 0 {
+		lines = append(lines, "Company accounts cannot take part, and will be disabled: "+strings.Join(names, ", ")+".")
+	}
+
 	for _, step := range v.Restorers.Beyond {
 		lines = append(lines, "The cluster had too few approvers for one step: "+step+". Add an approver or change the policy after the restore.")
 	}
