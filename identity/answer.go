@@ -102,9 +102,12 @@ func originOf(der []byte) string {
 	return fmt.Sprintf("%x", sum[:8])
 }
 
-// mayStartFrom is true for any origin if poc names none, as one from "gen-owner".
+// HasOrigin reports whether an owner is bound to one cluster. One from "gen-owner" is not.
+func HasOrigin(poc *x509.Certificate) bool { return poc.Subject.SerialNumber != "" }
+
+// mayStartFrom is true for any origin if poc names none.
 func mayStartFrom(poc *x509.Certificate, der []byte) bool {
-	return poc.Subject.SerialNumber == "" || poc.Subject.SerialNumber == originOf(der)
+	return !HasOrigin(poc) || poc.Subject.SerialNumber == originOf(der)
 }
 
 // MayReplace reports whether the owner poc was not created for anything other than to replace the owner current.

@@ -4,6 +4,7 @@ import (
 	"crypto"
 	"crypto/x509"
 	"fmt"
+	"slices"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
@@ -11,21 +12,57 @@ import (
 )
 
 // A node that was away may have missed that another got a new identity key, and learns of it only from a node that it admits. So while it
-// sees no majority, it also admits a key for which the registered one has vouched, or whose certificate is later.
+// sees no majority, it also admits a key that provably belongs to this cluster. The owner's signature alone does not prove that, because
+// an owner from "identity gen-owner" can certify a node of the same name in another cluster.
 
-// admits returns an error unless a certificate belongs to a member. It must be for the registered identity key, under any owner, or be a
-// later certificate for a key that may be new. That second case is for replaced machines, which have no lineage.
+// admits returns an error unless a certificate belongs to a member. It must be for the registered identity key, under any owner, or for a
+// key that this node has missed.
 func (m *Member) admits(name string, pic *x509.Certificate) error {
 	n, err := m.known(name)
-	if err != nil || n.Admits(model.KeyHash(pic)) {
+	key := model.KeyHash(pic)
+	if err != nil || n.Admits(key) {
 		return err
 	}
 
-	registered, err := x509.ParseCertificate(n.Identity)
-	if err != nil || !pic.NotBefore.After(registered.NotBefore) || !m.mayBeNewKey(n, pic) {
+	proved := m.hasRecorded(name, key) || m.Peers.nameAsLeader(key) || m.isCertifiedLater(n, pic)
+	if !proved || !m.mayBeNewKey(n, pic) {
 		return fmt.Errorf("the identity key is not the one that node %q is known by", name)
 	}
 	return nil
+}
+
+// hasRecorded reports whether this node's own record has a key for a member. That record is ahead of the state while a new node replays
+// the log.
+func (m *Member) hasRecorded(name, key string) bool {
+	return slices.ContainsFunc(m.otherMembers(), func(n model.Node) bool { return n.Name == name && n.Key == key })
+}
+
+// nameAsLeader reports whether a member that is ahead of this node follows a leader with that identity key.
+func (p *Peers) nameAsLeader(key string) bool {
+	index := p.m.State().Index
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	for _, s := range p.seen {
+		if answering(s) && s.Health.Index > index && s.Health.LeaderKey == key {
+			return true
+		}
+	}
+	return false
+}
+
+// isCertifiedLater reports whether pic is later than the registered certificate of n, and from an owner that certifies only this cluster.
+// That is all that a replaced machine can show if no other member answers.
+func (m *Member) isCertifiedLater(n model.Node, pic *x509.Certificate) bool {
+	registered, err := x509.ParseCertificate(n.Identity)
+	if err != nil || !pic.NotBefore.After(registered.NotBefore) {
+		return false
+	}
+
+	poc := identity.OwnerOf(pic, m.Identity.Owners())
+	seen := m.Identity.sighting()
+	onMember := seen.Node != "" && seen.Owner == model.CertificateHash(poc.Raw)
+	return onMember || identity.HasOrigin(poc)
 }
 
 // isVouchedFor reports whether the lineage in leaf proves that the key of pic has replaced the registered one. Dates play no part in that.
@@ -69,7 +106,7 @@ func (rn *renewal) vouch(old crypto.Signer, next *x509.Certificate) []byte {
 
 	extended, err := peers.ExtendLineage(earlier, old, next, rn.m.lineagePosition(rn.m.Name()))
 	if err != nil {
-		rn.m.log.Warn("a node that is offline will accept the new identity key only if its certificate is later than the old one", "error", err)
+		rn.m.log.Warn("the old identity key has not vouched for the new one, so a node that is offline may need another member to learn of it", "error", err)
 		return earlier
 	}
 	return extended

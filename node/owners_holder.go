@@ -1,5 +1,5 @@
 // This file remembers which node has the owner key. The cluster's state does not say, and once that node is removed, nothing else tells a
-// lost key from one that is kept offline.
+// lost key from one that is kept offline. It also proves that the owner certifies no other cluster; see isCertifiedLater.
 
 package node
 

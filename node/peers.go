@@ -137,6 +137,7 @@ func (p *Peers) own() acts.Health {
 		Admin: p.m.Identity.Open(), Index: p.m.State().Index, Needs: p.m.Custody.Needs(),
 		Overdue: p.m.Overdue(), Unlisted: p.m.Keys.Unlisted(), Undelivered: p.m.Signing.Undelivered(), Unfinished: p.m.Jobs.Unfinished()}
 	h.DiskFull, h.Uptime = full(p.m.node.cfg.Dir), p.m.node.Uptime()
+	h.LeaderKey = p.m.State().Nodes[p.m.Cluster.Status().Leader].Key
 	h.RefusesForwarded = p.m.node.currentConfig().RefuseForwarded
 	p.mu.Lock()
 	for name, s := range p.seen {

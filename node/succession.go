@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/members/offlineowner"
 )
 
 // A cluster gets another owner while it runs: because the key was lost with its HSM, because its certificate ends, or
@@ -46,6 +47,9 @@ func (m *Member) ReplaceOwner(ctx context.Context, caller callers.Caller, poc *x
 		}
 		if err := identity.CheckOwner(poc, m.node.cfg.Now()); err != nil {
 			return acts.Refuse("%w", err)
+		}
+		if err := offlineowner.CheckOrigin(m.State(), poc); err != nil {
+			return acts.Refusing(err)
 		}
 		m.node.cfg.Fault("owner: made")
 		_, err = m.Cluster.Apply(ctx, &commands.ReplaceOwner{Owner: poc.Raw}, caller)

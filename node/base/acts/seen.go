@@ -76,6 +76,8 @@ type Health struct {
 	Position cluster.Position `json:"position,omitzero"` // of its history
 	Rejoins  bool             `json:"rejoins,omitempty"` // it has given up that history, and waits for a restart
 
+	LeaderKey string `json:"leader_key,omitempty"` // model.KeyHash of its leader, for a node that has missed a change of that key
+
 	Instance  string  `json:"instance,omitempty"`   // identifies its process
 	Clones    []Clone `json:"clones,omitempty"`     // that call it
 	DiskError string  `json:"disk_error,omitempty"` // why it cannot write its log

@@ -134,6 +134,20 @@ func checkOwner(s *state.State, poc *x509.Certificate) (isNew bool, err error) {
 	return true, nil
 }
 
+// CheckOrigin refuses an owner that is bound to another cluster. Nodes rely on that when they admit a key by the date of its certificate.
+func CheckOrigin(s *state.State, poc *x509.Certificate) error {
+	owners, err := ownersOf(s)
+	if err != nil {
+		return err
+	}
+
+	fits := func(own *x509.Certificate) bool { return poc.Equal(own) || identity.MayReplace(poc, own) }
+	if !slices.ContainsFunc(owners, fits) {
+		return errors.New("this owner was created for another cluster, or before this one got its current owner. Each cluster needs its own")
+	}
+	return nil
+}
+
 // dropCertified moves the members that need no certificate to Certified. It refuses an answer that all of them have outgrown.
 func (p *Plan) dropCertified(s *state.State, now time.Time) error {
 	outgrown := 0
