@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/keys/inventory"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -17,6 +19,7 @@ import (
 type snapshotCluster struct {
 	retiring
 	fp       string // of the key "old"
+	other    string // the fingerprint of the key "other"
 	data     string // the data directory in the snapshot
 	rollBack func()
 }
@@ -24,7 +27,9 @@ type snapshotCluster struct {
 func newSnapshotCluster(t *testing.T) snapshotCluster {
 	t.Helper()
 	c := snapshotCluster{retiring: newRetiring(t, 3), data: filepath.Join(t.TempDir(), "data")}
-	c.fp = c.make("old", "other")[0]
+	prints := c.make("old", "other")
+	c.fp = prints[0]
+	c.other = prints[1]
 	c.program.Close()
 
 	stopAll(c.members[0])
@@ -66,12 +71,18 @@ func (c snapshotCluster) rename(t *testing.T, label string) {
 // expect waits until node1 has reported its token, and all nodes have come to rest with a label for the key "old".
 func (c snapshotCluster) expect(t *testing.T, label string) {
 	t.Helper()
+	c.expectOf(t, c.fp, label)
+}
+
+// expectOf is expect for any key.
+func (c snapshotCluster) expectOf(t *testing.T, fp, label string) {
+	t.Helper()
 	awaitWhole(t, c.members)
 	nodetest.Eventually(t, "node1 has read its token", func() bool { return c.members[0].Keys.Look(t.Context(), "zones") == nil })
 	nodetest.Settle(t, c.members...)
 	nodetest.Eventually(t, "all nodes call the key "+label, func() bool {
 		for _, m := range c.members {
-			if c.state().Keys["zones"][m.Name()].List().Get(c.fp).Label != label {
+			if c.state().Keys["zones"][m.Name()].List().Get(fp).Label != label {
 				return false
 			}
 		}
@@ -112,6 +123,7 @@ func TestChangesAfterASnapshotWithoutMajority(t *testing.T) {
 
 	c.start(t, c.members[1:])
 	c.expect(t, "new")
+	c.expectOf(t, c.other, "other 2") // the snapshot cannot explain that name
 }
 
 // A key leaves the token of node1, and returns under another name. The snapshot still has it under the old one.
@@ -158,6 +170,43 @@ func TestSnapshotWithoutTheToken(t *testing.T) {
 			c.relabel(t, "old", "by a program")
 			c.start(t, c.members[:1])
 			c.expect(t, "by a program")
+		})
+	}
+}
+
+// ownKey returns the key on the token of node1 whose label has the mark.
+func (c snapshotCluster) ownKey(t *testing.T) hsm.Key {
+	t.Helper()
+	token := need(c.members[0].Slots.Token("zones"))(t)
+	keys := need(token.Objects(t.Context(), 0, true))(t).Keys
+	i := slices.IndexFunc(keys, func(k hsm.Key) bool { return identity.IsOwn(k.ID) })
+	if i < 0 {
+		t.Fatal("the token has no key of Keyferry")
+	}
+	return keys[i]
+}
+
+// Only the data directory returns, and the token has no mark for the last change. A program's change to another key is still followed.
+func TestSnapshotWithoutTheTokenOrItsLastMark(t *testing.T) {
+	t.Parallel()
+	for name, marked := range map[string][]string{"no mark since": nil, "a mark for an earlier change": {"earlier"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newSnapshotCluster(t)
+			for _, label := range marked {
+				c.rename(t, label)
+			}
+			own := c.ownKey(t)
+			c.rename(t, "new")
+
+			stopAll(c.members...)
+			copyData(t, c.members[0].node.cfg.Dir, c.data)
+			c.relabel(t, string(own.ID), own.Label) // as if the HSM had refused the last mark
+			c.relabel(t, "other", "by a program")
+			c.start(t, c.members[:1])
+			c.start(t, c.members[1:])
+			c.expectOf(t, c.other, "by a program")
+			c.expect(t, "new")
 		})
 	}
 }

@@ -89,7 +89,7 @@ func (k *Keys) versioned(state *state.State, reports *entries.Slot, label string
 	goal := reports.Goal(me, fp)
 	seen := h.Entry.Decode()
 	switch {
-	case s.rollback.outdated:
+	case s.rollback.mayTakeBack(known):
 		e = goal.First(seen)
 	case changing:
 		e = goal.Observe(c.Reached(seen, s.stores), seen)

@@ -51,6 +51,8 @@ type Keys struct {
 	history  scanHistory
 	followed *followedKeys
 	marks    *marks
+
+	atStart map[string]model.Inventory // by slot: this node's keys in the state with which it has started, which may be that of a snapshot
 }
 
 // Slots are the slots of this node.
@@ -122,7 +124,7 @@ func New(h *acts.Host, slots Slots, seen func(node string) acts.Seen) *Keys {
 		h.Log.Error("what is remembered of keys that follow other nodes cannot be read", "error", err)
 	}
 	return &Keys{Changed: func(string, string) {}, h: h, slots: slots, seen: seen, wake: make(chan struct{}, 1), scans: map[string]*slotScan{},
-		intended: map[string]intention{}, history: newScanHistory(), followed: followed, marks: newMarks(h)}
+		intended: map[string]intention{}, history: newScanHistory(), followed: followed, marks: newMarks(h), atStart: inventoriesOf(h.State(), h.Name())}
 }
 
 // scanOf returns the scan of a slot, and creates it if there is none. The caller holds mu.

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/store"
 )
@@ -42,6 +44,29 @@ func orderOf(own hsm.Key) order {
 // nothing, because it may be from a history that a snapshot of all machines has ended.
 func (o order) after(last order, reported uint64) bool {
 	return o.Revision == max(last.Revision, reported) && (o.Revision > last.Revision || o.Count > last.Count)
+}
+
+// reachedBy reports whether a token has all changes up to the revision of m, although it may lack later ones up to reported. A revision
+// between the two counts only in the first era, because it may otherwise be from a lost history.
+func (m mark) reachedBy(token *hsm.Token, own hsm.Key, reported uint64, era string) bool {
+	shown := orderOf(own)
+	unmarked := m.Text == "" && m.Count == 0
+	later := m.Serial == token.Serial && shown.Count > m.Count
+	if !unmarked && !later && !m.on(token, own) {
+		return false
+	}
+
+	between := m.Revision < shown.Revision && shown.Revision < reported
+	return shown.Revision == m.Revision || (between && era == "")
+}
+
+// inventoriesOf returns what a state lists for a node, by slot.
+func inventoriesOf(s *state.State, node string) map[string]model.Inventory {
+	own := map[string]model.Inventory{}
+	for label, byNode := range s.Keys {
+		own[label] = byNode[node]
+	}
+	return own
 }
 
 // adoptLater takes the mark on a token as the last one, if the node has forgotten that it wrote it. The keys that the mark covers are lost

@@ -45,3 +45,37 @@ func TestLaterMark(t *testing.T) {
 		}
 	}
 }
+
+func TestMarkReachedByAToken(t *testing.T) {
+	own := hsm.Key{ID: []byte("keyferry:transport/node1")}
+	token := &hsm.Token{}
+	token.Serial = "1"
+	label := func(count, revision uint64) string { return order{count, revision}.newLabel(own) }
+	last := mark{Serial: "1", Text: label(5, 20), order: order{5, 20}}
+	due := last
+	due.Revision = 25
+
+	const reported = 40
+	for name, c := range map[string]struct {
+		last    mark
+		shown   string
+		era     string
+		reached bool
+	}{
+		"the last mark":               {last, last.Text, "", true},
+		"a later one for new keys":    {last, label(6, 20), "restored", true},
+		"a later one for a change":    {last, label(6, 30), "", true},
+		"no mark so far":              {mark{}, string(own.ID), "", true},
+		"maybe of a lost history":     {last, label(6, 30), "restored", false},
+		"beyond the reported changes": {last, label(6, 50), "", false},
+		"an earlier mark":             {last, label(4, 10), "", false},
+		"an unknown mark":             {last, label(5, 20), "", false},
+		"from before all marks":       {last, string(own.ID), "", false},
+		"the record had a later one":  {due, last.Text, "", false},
+	} {
+		own.Label = c.shown
+		if c.last.reachedBy(token, own, reported, c.era) != c.reached {
+			t.Errorf("%s: the token has reached the record: %t", name, !c.reached)
+		}
+	}
+}

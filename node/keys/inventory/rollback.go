@@ -27,6 +27,7 @@ type rollbackWatch struct {
 	own      hsm.Key           // Keyferry's own key in the last listing, whose label has the mark; the zero Key if there is none
 	outdated bool              // the token shows an earlier or unknown mark, or the machine has returned to a snapshot
 	current  bool              // the token shows the last mark, and is not outdated
+	before   model.KeyList     // if outdated: this node's keys at a time that the token has provably reached; see mayTakeBack
 	revision uint64            // of this node in the state with which the last scan was compared
 	marked   map[string]naming // by fingerprint: the changes of the last report, which need no other mark if that report is repeated
 	failures int               // how often in a row the module has exited, hung or had an internal error while it wrote a mark
@@ -110,6 +111,7 @@ func (k *Keys) checkRollback(ctx context.Context, state *state.State, label stri
 	w := &s.rollback
 	w.outdated = false
 	w.current = false
+	w.before = model.KeyList{}
 	w.revision = state.Keys[label][k.h.Name()].Revision
 	if w.own.Label == "" || !k.watchesRollback(state, label, token) {
 		return nil
@@ -127,7 +129,20 @@ func (k *Keys) checkRollback(ctx context.Context, state *state.State, label stri
 	forgotten := last.Revision < w.revision
 	w.current = marked && !forgotten && last.on(token, w.own)
 	w.outdated = forgotten || (marked && !w.current)
+
+	start := k.atStart[label]
+	if forgotten && start.Revision <= last.Revision && last.reachedBy(token, w.own, w.revision, state.Era()) {
+		w.before = start.List()
+	}
 	return nil
+}
+
+// mayTakeBack reports whether a difference between the token and known, the cluster's record of a key, may be due to an old copy. It cannot
+// be if that record has not changed since a time that the token has reached.
+func (w *rollbackWatch) mayTakeBack(known model.Held) bool {
+	was, listed := w.before.Lookup(known.Fingerprint)
+	unchanged := listed && was.Entry == known.Entry && was.Since.Equal(known.Since) && was.CertsSince.Equal(known.CertsSince)
+	return w.outdated && !unchanged
 }
 
 // changesIn returns the changes in reports that other nodes would take back with an old copy: a new name, or another certificate.
