@@ -478,8 +478,8 @@ func TestAPITokens(t *testing.T) {
 
 	got := answer()
 	for text, want := range map[string]bool{
-		"With an API token, as crypto officer: deploy.00000000 (of carl, until 2030-01-02)":   true,
-		"With an API token, as security officer: admin.00000000 (of sofie, until 2030-01-02)": true,
+		`"As API token: deploy.00000000","how":"Acts for carl as crypto officer until 2030-01-02. Can work`:   true,
+		`"As API token: admin.00000000","how":"Acts for sofie as security officer until 2030-01-02. Can give`: true,
 		"expired.": false, "lost-role.": false, "elsewhere.": false, "hash-of-secret": false,
 	} {
 		if strings.Contains(got, text) != want {
@@ -512,7 +512,7 @@ func TestEndOfAListNamesTheAccounts(t *testing.T) {
 		}
 	}
 
-	want := "Accounts: all; As crypto officer: barred; With an API token, as crypto officer: deploy.00000000 (of barred, until 2030-01-02)"
+	want := "Accounts: all; As crypto officer: barred; As API token: deploy.00000000"
 	if got := strings.Join(who, "; "); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

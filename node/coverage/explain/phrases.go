@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
@@ -226,16 +225,20 @@ var rightWords = map[string]string{
 
 // apiToken describes an API token like an account with its role.
 func (w keyTraits) apiToken(g access.Grant) (phrase, []string) {
-	names := []string{fmt.Sprintf("%s (of %s, until %s)", g.Name, text.And(g.Members), g.Until.UTC().Format(time.DateOnly))}
-	if g.Way == access.APIOfficer {
-		return phrase{who: "With an API token, as security officer: %s", noun: "token",
-			how: "Can give access by changing roles, authentication codes or nodes. The easiest way needs " + approvals(g.Approvals) + "."}, names
+	role := "security officer"
+	can := "Can give access by changing roles, authentication codes or nodes. The easiest way needs " + approvals(g.Approvals) + "."
+	if g.Way == access.APIRole {
+		g.Way = access.Role
+		ofAccount, _ := w.describeGrant(g, "")
+		role = "crypto officer"
+		can = ofAccount.how
 	}
-	g.Way = access.Role
-	p, _ := w.describeGrant(g, "")
-	p.who = "With an API token, a" + strings.TrimPrefix(p.who, "A")
-	p.noun = "token"
-	return p, names
+	if g.Barred {
+		can = "Only the slot's list of accounts keeps it out."
+	}
+
+	how := fmt.Sprintf("Acts for %s as %s until %s. %s", text.And(g.Members), role, g.Until.UTC().Format(time.DateOnly), can)
+	return phrase{who: "As API token: %s", noun: "token", how: how}, []string{g.Name}
 }
 
 func describeRebuild(g access.Grant) (how string) {
