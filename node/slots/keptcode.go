@@ -181,7 +181,7 @@ func (s *table) noDestroy(module, serial string) bool {
 	return err == nil && mod.Token(serial).Profile().NoDestroy != ""
 }
 
-// noSeal reports whether a token is known not to enforce CKA_EXTRACTABLE, and the protocol can record that.
+// noSeal reports whether a token is known not to enforce CKA_EXTRACTABLE.
 func (s *table) noSeal(module, serial string) bool {
 	mod, err := s.deps.Module(module)
 	return err == nil && mod.Token(serial).Profile().NoSeal
