@@ -59,7 +59,7 @@ func mend(w *world.World) error {
 		}
 
 		tried = append(tried, s)
-		if err := do(w, s); err != nil {
+		if err := doRemedy(w, s); err != nil {
 			return err
 		}
 	}

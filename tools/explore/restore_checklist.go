@@ -108,7 +108,8 @@ func finishRestore(w *world.World, m *world.Machine) error {
 }
 
 // acceptChangesSinceRestore dismisses the items that later steps have opened. While a restore is unfinished, its checklist rightly lists each
-// new way to the keys, and mending alone adds one with its second node. It also lists each slot that was closed and is active again.
+// new way to the keys: those that the history has chosen, and those that doRemedy has found to be needed. It also lists each slot that
+// was closed and is active again.
 func acceptChangesSinceRestore(w *world.World) error {
 	if !w.Last.Reports("restore_unfinished") {
 		return nil
