@@ -20,7 +20,7 @@ type CertificateIndex struct {
 	byRef     map[hsm.Ref]*indexedCertificate
 	byID      map[string][]*indexedCertificate
 	bySubject map[string][]*indexedCertificate
-	keys      map[string]bool // public keys of the private keys on the token
+	keys      map[string][]byte // the IDs of the private keys on the token, by public key
 }
 
 // An indexedCertificate is a certificate in a CertificateIndex, with its parsed fields.
@@ -32,6 +32,7 @@ type indexedCertificate struct {
 // parsed holds the indexed fields of a certificate. Unreadable ones are empty.
 type parsed struct {
 	public, subject, issuer string
+	keyID, authority        string // the key identifiers of its subject and of its issuer
 	root                    bool
 	undecided               bool // see Undecided
 }
@@ -42,11 +43,18 @@ func parse(der []byte) *parsed {
 		p.public = string(public.DER())
 	}
 	p.subject, p.issuer, p.root = certs.Links(der)
-	if p.subject == p.issuer { // old roots and placeholders name themselves as their issuers
-		c, err := certs.Parse(der)
-		p.undecided = err == nil && (c.OldRoot() || c.IsPlaceholder())
+
+	if c, err := certs.Parse(der); err == nil {
+		p.keyID = string(c.Extensions.KeyID())
+		p.authority = string(c.Extensions.Authority().KeyID)
+		p.undecided = p.subject == p.issuer && (c.OldRoot() || c.IsPlaceholder()) // these name themselves as their issuers
 	}
 	return p
+}
+
+// namesOtherKeyThan reports whether the key identifiers show that issuer has not issued the certificate, although it has the right name.
+func (p *parsed) namesOtherKeyThan(issuer *parsed) bool {
+	return p.authority != "" && issuer.keyID != "" && p.authority != issuer.keyID
 }
 
 // NewCertificateIndex indexes the certificates of a token.
@@ -77,9 +85,9 @@ func (x *CertificateIndex) Next(o hsm.Objects) *CertificateIndex {
 	}
 
 	next.bySubject = make(map[string][]*indexedCertificate, n)
-	next.keys = make(map[string]bool, len(o.Keys))
+	next.keys = make(map[string][]byte, len(o.Keys))
 	for i := range o.Keys {
-		next.keys[string(o.Keys[i].Public)] = true
+		next.keys[string(o.Keys[i].Public)] = o.Keys[i].ID
 	}
 
 	for i, c := range next.all {
@@ -88,23 +96,40 @@ func (x *CertificateIndex) Next(o hsm.Objects) *CertificateIndex {
 	return next
 }
 
+// certifiesKey reports whether a certificate is for a private key on the token.
+func (x *CertificateIndex) certifiesKey(c *indexedCertificate) bool {
+	_, has := x.keys[c.public]
+	return has && c.public != ""
+}
+
 // Of returns the certificates that go with a private key: those with its CKA_ID, unless they certify another key of the token, and
 // the authorities above them.
-func (x *CertificateIndex) Of(k hsm.Key) []hsm.Certificate {
-	return x.chains(k, func(c *indexedCertificate) bool { return c.public == "" || !x.keys[c.public] })
-}
+func (x *CertificateIndex) Of(k hsm.Key) []hsm.Certificate { return x.chains(k, true) }
 
 // Copied returns those of Of that are copied with the key. It leaves out a certificate that is provably neither for the key nor in its chain,
 // because programs on the other nodes would pair it with the key too.
 func (x *CertificateIndex) Copied(k hsm.Key) []hsm.Certificate {
-	if len(k.Public) == 0 {
-		return x.Of(k)
-	}
-	return x.chains(k, func(c *indexedCertificate) bool { return c.public == "" })
+	return x.chains(k, len(k.Public) == 0)
 }
 
-// chains returns the certificates of a private key with their issuers. also chooses among the other certificates that have its CKA_ID.
-func (x *CertificateIndex) chains(k hsm.Key, also func(*indexedCertificate) bool) (certificates []hsm.Certificate) {
+// misplaced returns the certificates with the CKA_ID of a private key that are for a key with another ID on the token. beside is the
+// result of Of, whose certificates are left out.
+func (x *CertificateIndex) misplaced(k hsm.Key, beside []hsm.Certificate) (list []hsm.Certificate) {
+	if k.Class != hsm.PrivateKey || len(k.ID) == 0 || len(k.Public) == 0 {
+		return nil
+	}
+
+	for _, c := range x.byID[string(k.ID)] {
+		listed := slices.ContainsFunc(beside, func(other hsm.Certificate) bool { return bytes.Equal(other.DER, c.DER) })
+		if !listed && !bytes.Equal(x.keys[c.public], k.ID) {
+			list = append(list, c.Certificate)
+		}
+	}
+	return list
+}
+
+// chains returns the certificates of a private key with their issuers. strays includes the other certificates that have its CKA_ID.
+func (x *CertificateIndex) chains(k hsm.Key, strays bool) (certificates []hsm.Certificate) {
 	if k.Class != hsm.PrivateKey {
 		return nil
 	}
@@ -112,18 +137,25 @@ func (x *CertificateIndex) chains(k hsm.Key, also func(*indexedCertificate) bool
 	list := make([]*indexedCertificate, 0, 8)
 	for _, c := range x.byID[string(k.ID)] {
 		own := c.public != "" && c.public == string(k.Public)
-		if own || (len(k.ID) > 0 && also(c)) {
+		unreadable := c.public == "" && c.subject == "" // so it may be the key's own
+		if own || (len(k.ID) > 0 && (unreadable || (strays && !x.certifiesKey(c)))) {
 			list = append(list, c)
 		}
 	}
 
 	// Add the issuers. The list grows during the loop, so their issuers are added, too.
-	withID := func(c *indexedCertificate) bool { return len(k.ID) > 0 && bytes.Equal(c.ID, k.ID) && !x.keys[c.public] }
+	withID := func(c *indexedCertificate) bool {
+		return len(k.ID) > 0 && bytes.Equal(c.ID, k.ID) && !x.certifiesKey(c)
+	}
 	for i := 0; i < len(list) && len(list) < syncpkg.MaxCertificates; i++ {
 		if list[i].root {
 			continue
 		}
 		for _, issuer := range x.bySubject[list[i].issuer] {
+			if len(k.ID) > 0 && bytes.Equal(issuer.ID, k.ID) && list[i].namesOtherKeyThan(issuer.parsed) {
+				continue
+			}
+
 			at := slices.IndexFunc(list, func(c *indexedCertificate) bool { return bytes.Equal(c.DER, issuer.DER) })
 			if at < 0 {
 				list = append(list, issuer)
@@ -154,7 +186,7 @@ func (x *CertificateIndex) misfiled(o hsm.Objects) map[string][]hsm.Certificate 
 	}
 
 	for i := range x.all {
-		if c := &x.all[i]; !taken[c] && c.public != "" && x.keys[c.public] {
+		if c := &x.all[i]; !taken[c] && x.certifiesKey(c) {
 			list[c.public] = append(list[c.public], c.Certificate)
 		}
 	}

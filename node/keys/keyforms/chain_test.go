@@ -1,6 +1,7 @@
 package keyforms
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/x509"
@@ -65,5 +66,43 @@ func TestStrayCertificateIsNotCopied(t *testing.T) {
 	}
 	if h := Held(o)[Fingerprint(key)]; h.Certificates != 2 || len(h.Summaries.Items()) != 3 {
 		t.Errorf("the report has %d certificates, and the summaries %+v", h.Certificates, h.Summaries.Items())
+	}
+}
+
+// Each of these certificates has the ID of a key, and is neither for that key nor in its chain. It is reported, and not copied.
+func TestOtherStrayCertificates(t *testing.T) {
+	public, signer, _ := ed25519.GenerateKey(nil)
+	neighbor, _, _ := ed25519.GenerateKey(nil)
+	lost, _, _ := ed25519.GenerateKey(nil)
+	keyOf := func(id byte, public ed25519.PublicKey) hsm.Key {
+		der, _ := x509.MarshalPKIXPublicKey(public)
+		return hsm.Key{Ref: hsm.Ref{Handle: uint(id)}, Class: hsm.PrivateKey, ID: []byte{id}, Public: der}
+	}
+
+	key := keyOf(1, public)
+	signed := func(subject string, keyID byte, public ed25519.PublicKey) hsm.Certificate {
+		c := &x509.Certificate{Subject: pkix.Name{CommonName: subject}, SubjectKeyId: []byte{keyID}}
+		ca := &x509.Certificate{Subject: pkix.Name{CommonName: "CA"}, SubjectKeyId: []byte{9}}
+		der, err := x509.CreateCertificate(rand.Reader, c, ca, public, signer)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return hsm.Certificate{ID: key.ID, Label: subject, DER: der}
+	}
+
+	ed448 := signed("lost", 7, lost)
+	ed448.DER = bytes.Replace(ed448.DER, []byte("\x2b\x65\x70\x03\x21"), []byte("\x2b\x65\x71\x03\x21"), 1)
+	for name, stray := range map[string]hsm.Certificate{
+		"for a key of an unknown kind": ed448,
+		"for an earlier key of the CA": signed("CA", 8, lost),
+		"for another key on the token": signed("neighbor", 2, neighbor),
+	} {
+		o := hsm.Objects{Keys: []hsm.Key{key, keyOf(2, neighbor)}, Certificates: []hsm.Certificate{stray, signed("www", 1, public)}}
+		if list := NewCertificateIndex(o).Packaged(key); len(list) != 1 || list[0].Label != "www" {
+			t.Errorf("%s: the package has %d certificates", name, len(list))
+		}
+		if list := Held(o)[Fingerprint(key)].Summaries.Items(); len(list) != 2 || !list[1].Foreign {
+			t.Errorf("%s: the report has the summaries %+v", name, list)
+		}
 	}
 }

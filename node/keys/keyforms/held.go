@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/model"
@@ -39,16 +40,17 @@ func ByFingerprint(o hsm.Objects, fingerprints []string) map[string]hsm.Key {
 	return keys
 }
 
-// heldOf describes one key. beside are its certificates and their issuers, as CertificateIndex.Of returns them, and copied those that all nodes
-// should have. unkept names the attributes that the module does not preserve.
-func heldOf(key hsm.Key, beside, copied []hsm.Certificate, unkept hsm.Unkept) model.Held {
-	described, algorithms := summaries(key, beside)
+// heldOf describes one key. copied are the certificates that all nodes should have.
+func heldOf(in heldInputs, copied []hsm.Certificate) model.Held {
+	key := in.key
+	described, algorithms := summaries(key, slices.Concat(in.beside, in.misplaced))
 	return model.Held{
 		Fingerprint: Fingerprint(key), Class: string(key.Class), Type: key.Kind(), ID: hex.EncodeToString(key.ID),
 		Label:       hsm.Shown(cmp.Or(key.Label, key.Alias)),
 		Extractable: key.Extractable, Sensitive: key.Sensitive, Obstacle: Obstacle(key),
-		Certificates: len(copied), Certs: Certs(copied), Traits: coverage.Traits(key, unkept),
-		Stored: Stored(key, copied), Use: KindOf(key, beside), Entry: entries.Of(key, copied).Encode(), Summaries: described, SignatureAlgorithms: algorithms,
+		Certificates: len(copied), Certs: Certs(copied), Traits: coverage.Traits(key, in.unkept),
+		Stored: Stored(key, copied), Use: KindOf(key, in.beside), Entry: entries.Of(key, copied).Encode(),
+		Summaries: described, SignatureAlgorithms: algorithms,
 		Protected: key.Class == hsm.PrivateKey && key.Sensitive && key.WrapTrusted, Born: key.Born,
 	}
 }

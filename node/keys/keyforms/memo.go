@@ -24,13 +24,15 @@ type memoEntry struct {
 
 // heldInputs holds all inputs of heldOf.
 type heldInputs struct {
-	key    hsm.Key
-	beside []hsm.Certificate // the key's certificates and their issuers
-	unkept hsm.Unkept
+	key       hsm.Key
+	beside    []hsm.Certificate // the key's certificates and their issuers
+	misplaced []hsm.Certificate // those of other keys on the token that have its ID
+	unkept    hsm.Unkept
 }
 
 func (in *heldInputs) equal(other *heldInputs) bool {
-	return in.key.Equal(&other.key) && slices.EqualFunc(in.beside, other.beside, hsm.Certificate.Equal) && in.unkept == other.unkept
+	return in.key.Equal(&other.key) && slices.EqualFunc(in.beside, other.beside, hsm.Certificate.Equal) &&
+		slices.EqualFunc(in.misplaced, other.misplaced, hsm.Certificate.Equal) && in.unkept == other.unkept
 }
 
 // Held returns the same as the function Held, with the certificates of s already parsed.
@@ -55,10 +57,11 @@ func (m *Memo) Held(o hsm.Objects) map[string]model.Held {
 		}
 
 		key = Known(key)
-		from := heldInputs{key, index.Of(key), o.Unkept}
+		beside := index.Of(key)
+		from := heldInputs{key, beside, index.misplaced(key, beside), o.Unkept}
 		d := before[key.Ref]
 		if d == nil || !d.from.equal(&from) {
-			d = &memoEntry{from, heldOf(key, from.beside, index.Copied(key), o.Unkept)}
+			d = &memoEntry{from, heldOf(from, index.Copied(key))}
 			m.changed = append(m.changed, d.held.Fingerprint)
 		} else if m.keys[key.Ref] == nil {
 			reused++
