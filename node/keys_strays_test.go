@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/inventory"
@@ -22,7 +23,7 @@ import (
 )
 
 // A key has the ID of a lost key, whose certificate is still there. That is not copied with the key, which can get its own certificate.
-// When the key gets another ID, the other certificate keeps its own, and no key is given that ID.
+// When the key gets another ID, the other certificate keeps its own, and no node gives that ID to a key.
 func TestCertificateOfALostKeyStays(t *testing.T) {
 	t.Parallel()
 	r := newRetiring(t, 2)
@@ -63,22 +64,42 @@ func TestCertificateOfALostKeyStays(t *testing.T) {
 		t.Errorf("the nodes have the certificate under the IDs %q and %q", ids, idsOn(r.members[1]))
 	}
 
-	err := first.Keys.Rename(t.Context(), console, "zones", fp, inventory.NewNames{ID: hex.EncodeToString(id)})
-	if !inventory.AboutID(err) {
-		t.Errorf("a rename to the certificate's ID: %v", err)
+	nodetest.Eventually(t, "node2 knows of the certificate", func() bool { return len(r.members[1].State().Keys["zones"]["node1"].Keyless.Held) == 1 })
+	for _, m := range r.members {
+		wantIDRefused(t, m, fp, id)
+	}
+	if made := need(r.members[1].Issuing.Create(t.Context(), console, "zones", issuing.NewKey{Label: string(id)}))(t); made.ID == hex.EncodeToString(id) {
+		t.Error("a new key on node2 has the certificate's ID by default")
+	}
+}
+
+// A key that is only on node1 keeps its ID from the keys of node2.
+func TestIDOfAKeyOnAnotherNode(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 2)
+	newSlot(t, members, "zones", model.Manual)
+	travellers(t, members[0], "zones", model.SyncPolicy{Mode: model.ByHand})
+	need(members[0].Issuing.Create(t.Context(), console, "zones", issuing.NewKey{Label: "first", ID: "01"}))(t)
+	second := need(members[1].Issuing.Create(t.Context(), console, "zones", issuing.NewKey{Label: "second"}))(t)
+	nodetest.Settle(t, members...)
+	wantIDRefused(t, members[1], second.Fingerprint, []byte{1})
+}
+
+// wantIDRefused checks that a node gives an ID neither to the key fp, nor to a new or imported one.
+func wantIDRefused(t *testing.T, m *Member, fp string, id []byte) {
+	t.Helper()
+	n := issuing.NewKey{Label: "new", ID: hex.EncodeToString(id)}
+	if err := m.Keys.Rename(t.Context(), console, "zones", fp, inventory.NewNames{ID: n.ID}); !inventory.AboutID(err) {
+		t.Errorf("a rename on %s: %v", m.Name(), err)
+	}
+	if _, err := m.Issuing.Create(t.Context(), console, "zones", n); !errors.Is(err, issuing.ErrID) {
+		t.Errorf("a new key on %s: %v", m.Name(), err)
 	}
 
-	_, err = first.Issuing.Create(t.Context(), console, "zones", issuing.NewKey{Label: "new", ID: hex.EncodeToString(id)})
-	if !errors.Is(err, issuing.ErrID) {
-		t.Errorf("a new key with the certificate's ID: %v", err)
-	}
-
-	dryRun := review.Gate{Node: first.Name(), Peers: first.Peers, Log: first, DryRun: true}.Guard(console)
+	dryRun := review.Gate{Node: m.Name(), Peers: m.Peers, Log: m, DryRun: true}.Guard(console)
 	public := must(x509.MarshalPKIXPublicKey(must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)).Public()))
-	_, err = first.Issuing.Upload(t.Context(), dryRun, "zones",
-		issuing.UploadedKey{NewKey: issuing.NewKey{Label: "new", ID: hex.EncodeToString(id)}, Public: public})
-	if !errors.Is(err, issuing.ErrID) {
-		t.Errorf("the dry run of an import with the certificate's ID: %v", err)
+	if _, err := m.Issuing.Upload(t.Context(), dryRun, "zones", issuing.UploadedKey{NewKey: n, Public: public}); !errors.Is(err, issuing.ErrID) {
+		t.Errorf("the dry run of an import on %s: %v", m.Name(), err)
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/hsm/issuers"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/clients/signing"
@@ -298,7 +297,12 @@ func (v *clientView) checkID(old, now *key) error {
 	if now.Class != hsm.PrivateKey || bytes.Equal(old.ID, now.ID) {
 		return nil
 	}
-	if err := issuers.CheckID(v.objects.Certificates, now.Public, now.ID); err != nil {
+	return v.checkCertificateID(now.Public, now.ID)
+}
+
+// checkCertificateID refuses an ID for a key pair if an unrelated certificate has it on any node. public is nil for a new key.
+func (v *clientView) checkCertificateID(public, id []byte) error {
+	if err := keyforms.CheckCertificateID(v.state, v.client.Slot, v.node, v.objects.Certificates, public, id); err != nil {
 		return p11client.Errorf(p11client.Conflict, "%v", err)
 	}
 	return nil

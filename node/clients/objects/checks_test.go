@@ -93,6 +93,35 @@ func TestRenameToTheIDOfACertificate(t *testing.T) {
 	}
 }
 
+// Only node2 has the key and the certificates whose IDs a client wants.
+func TestIDsOnAnotherNode(t *testing.T) {
+	o := token(t, 1)
+	s := agreed(o)
+	other := s.Keys["s"]["node2"].WithKey("far", model.Held{Fingerprint: "far", Class: model.PrivateKey, ID: hex.EncodeToString([]byte("key"))})
+	other.Keyless.Held = map[string]model.Datum{
+		keyforms.Digest([]byte("lost")):        keyforms.HeldCertificate(hsm.Certificate{ID: []byte("stray")}),
+		keyforms.Digest(o.Certificates[0].DER): keyforms.HeldCertificate(hsm.Certificate{ID: []byte("own")}),
+	}
+	s.Keys["s"]["node2"] = other
+
+	v := node1.newClientView(s, program, newObjectIndex(o))
+	for id, want := range map[string]struct{ create, rename p11client.Code }{
+		"key":   {p11client.Conflict, p11client.Conflict},
+		"stray": {p11client.Conflict, p11client.Conflict},
+		"own":   {p11client.Conflict, ""},
+		"free":  {"", ""},
+	} {
+		if err := v.checkNewNames(names{"new", []byte(id)}, model.PrivateKey); p11client.CodeOf(err) != want.create {
+			t.Errorf("a new key with the ID %q: %v", id, err)
+		}
+
+		after := newObjectIndex(withRename(o, o.Keys[0], names{o.Keys[0].Label, []byte(id)}))
+		if _, err := v.checkEffects(after); p11client.CodeOf(err) != want.rename {
+			t.Errorf("a rename to the ID %q: %v", id, err)
+		}
+	}
+}
+
 // A secret key that another program has just created is not in the state yet.
 func TestLabelOfUnreportedSecretKey(t *testing.T) {
 	o, _ := namedKeys(t)

@@ -226,7 +226,10 @@ func (v *clientView) checkNewNames(n names, class string) error {
 			return p11client.Errorf(p11client.Conflict, "a certificate of another key has the ID %x: remove it, or choose another ID", n.id)
 		}
 	}
-	return nil
+	if class != model.PrivateKey {
+		return nil
+	}
+	return v.checkCertificateID(nil, n.id)
 }
 
 // planKey plans a permanent key. put places the key on the token, and gets its names and its purpose. If put fails, it must still return the

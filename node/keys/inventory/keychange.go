@@ -17,7 +17,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/hsm/issuers"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -301,7 +300,7 @@ func (k *Keys) checkCertificatesWithID(ctx context.Context, slot, fingerprint st
 	if key.Class != hsm.PrivateKey || len(key.Public) == 0 {
 		return nil
 	}
-	if err := issuers.CheckID(objects.Certificates, key.Public, id); err != nil {
+	if err := keyforms.CheckCertificateID(k.h.State(), slot, k.h.Name(), objects.Certificates, key.Public, id); err != nil {
 		return acts.Refusing(errs.Mark(issuing.ErrID, "%v", err))
 	}
 	return nil

@@ -17,7 +17,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/hsm/issuers"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
@@ -332,7 +331,7 @@ func (i *Issuing) checkNamesFree(ctx context.Context, token *hsm.Token, slot str
 	if spec.Secret() {
 		return nil
 	}
-	if err := issuers.CheckID(objects.Certificates, public, spec.ID); err != nil {
+	if err := keyforms.CheckCertificateID(i.h.State(), slot, i.h.Name(), objects.Certificates, public, spec.ID); err != nil {
 		return idError{acts.Refusing(err)}
 	}
 	return nil

@@ -73,13 +73,16 @@ func HadID(s *state.State, slot, id, except string) bool {
 }
 
 // isUsed reports whether a new key should not get an ID. A key that is gone can be restored only while its ID is free, and a name in a
-// client's list would give it the new key.
+// client's list would give it the new key. Programs would pair it with a certificate that has the ID on any node.
 func isUsed(s *state.State, slot string, id []byte) bool {
 	name := hex.EncodeToString(id)
 	used := HadID(s, slot, name, "")
 	for _, inv := range s.Keys[slot] {
 		for h := range inv.List().Values() {
 			used = used || h.Label == name
+		}
+		for _, c := range inv.Keyless.Held {
+			used = used || c.ObjectID == name
 		}
 	}
 
