@@ -3,6 +3,7 @@ package apiserver
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -49,7 +50,11 @@ func getKey(c *call, q api.KeyRef) (api.GetKeyResponse, error) {
 	fp, err := c.findKey(q)
 	if errors.Is(err, model.NotFound) {
 		if k, unknown := c.m.Restores.Absent(q.Slot, q.Key); unknown == nil {
-			err = httperr.NotFound(`no node holds the key %q: it %s. "keyferry keys restore" can get it back from a backup`, k.Name(), k.Why)
+			lines := []string{fmt.Sprintf(`no node holds the key %q: it %s. "keyferry keys restore" can get it back from a backup`, k.Name(), k.Why)}
+			for _, warning := range k.NamesakeWarnings() {
+				lines = append(lines, "Warning: "+warning)
+			}
+			err = httperr.NotFound("%s", strings.Join(lines, "\n"))
 		}
 	}
 	if err != nil {

@@ -15,7 +15,8 @@ import (
 func TestKeysRestoreFindsTheWay(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config.File, int) {})
+	module := hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm"))
+	n := configured(t, dir, "node1", module, func(*config.File, int) {})
 	n.start()
 
 	// says runs a command, which prints or fails with each of some texts.
@@ -105,6 +106,13 @@ func TestKeysRestoreFindsTheWay(t *testing.T) {
 	says(true, code+"\n", "keys restore pki root --destroyed --dry-run --file "+file, "Warning: another key pair has the same label")
 
 	says(true, caCode+"\n", "slots create closed --mode manual --domain=false")
+	says(true, "", "keys create closed gone --no-certificate --id 01")
+	hsmtest.NewForeign(t, module, "closed", caCode).Delete([]byte{1})
+	n.wait("the key has vanished", func() bool { return strings.Contains(n.must("", "keys", "list", "--show", "vanished"), "closed") })
+	says(true, "", "keys create closed heir --no-certificate --id 01")
+	says(false, "", "keys show closed gone", `Warning: another key, "heir", has the same ID on node1`)
+	says(true, "", "keys show closed 01", "heir", "another key had this label or ID")
+
 	says(true, "", "keys create closed spare --no-certificate")
 	says(true, "", "slots deactivate closed --backup=false")
 	_, _ = n.keyferry("", "keys", "destroy", "closed", "spare", "--confirm", "spare") // it fails, because the order has to wait

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/coverage/entries"
 )
 
 // The restore plan has one file for the state, one for each key, and the people and cards that open them. The verdict, the restore
@@ -241,17 +242,49 @@ type Names struct {
 	ids    map[string]bool
 }
 
-// NamesIn returns the names of the keys that nodes have in a slot, except those that are being destroyed.
+// NamesIn returns the names of the keys that nodes have in a slot, except those that are being destroyed. A name is free as soon as its key
+// is renamed on one node, because a restore works there.
 func NamesIn(s *state.State, slot string) Names {
-	n := Names{map[string]bool{}, map[string]bool{}}
+	copies := map[string][]model.Held{} // by fingerprint: one of each kind, so they are few, however many nodes there are
 	for _, inv := range s.Keys[slot] {
 		for fp, h := range inv.List().All() {
-			if _, ordered := s.Destruction(slot, fp); !ordered {
-				n.add(h)
+			alike := func(other model.Held) bool {
+				return other.ID == h.ID && other.Label == h.Label && other.Entry == h.Entry
+			}
+			if !slices.ContainsFunc(copies[fp], alike) {
+				copies[fp] = append(copies[fp], h)
 			}
 		}
 	}
+
+	n := Names{map[string]bool{}, map[string]bool{}}
+	for fp, list := range copies {
+		if _, ordered := s.Destruction(slot, fp); ordered {
+			continue
+		}
+		for _, h := range list {
+			n.add(withLatestNames(h, list))
+		}
+	}
 	return n
+}
+
+// withLatestNames returns a copy of a key with the label and ID that it has once it has followed the renames of other copies.
+func withLatestNames(h model.Held, copies []model.Held) model.Held {
+	id := h
+	label := h
+	for _, other := range copies {
+		if other.ID != id.ID && entries.NamedLater(other, id, "ID") {
+			id = other
+		}
+		if other.Label != label.Label && entries.NamedLater(other, label, "label") {
+			label = other
+		}
+	}
+
+	h.ID = id.ID
+	h.Label = label.Label
+	return h
 }
 
 // NamesInLost returns the names of the keys that a slot had on its tokens when its cluster was lost.

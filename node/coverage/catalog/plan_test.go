@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -108,6 +109,16 @@ func TestVanishedKeyStaysInThePlan(t *testing.T) {
 		t.Error("it counts as restorable although another key has its label")
 	}
 
+	// The other key has another label on node1. That frees the name only if it is a rename, which node2 has yet to follow.
+	for version, taken := range map[reconcile.Version]bool{0: true, 7: false} {
+		entry := reconcile.Entry{Label: reconcile.Name{Digest: "ab", Version: version}}.Encode()
+		w.s.Keys["root"]["node1"] = w.s.Keys["root"]["node1"].WithKey("new", model.Held{Fingerprint: "new", Label: "successor", Entry: entry})
+		if slices.ContainsFunc(OfKeys(w.s), func(k Key) bool { return k.Cause == NameTaken }) != taken {
+			t.Errorf("with a label of version %d, the name counts as taken: %t", version, !taken)
+		}
+	}
+
+	w.s.Keys["root"]["node1"] = w.s.Keys["root"]["node1"].WithoutKey("new")
 	w.s.Keys["root"]["node2"] = w.s.Keys["root"]["node2"].WithoutKey("new")
 	if _, readable := SourceOf(w.s, "root", "ca", "node2"); readable {
 		t.Error("node2 has no such destination")

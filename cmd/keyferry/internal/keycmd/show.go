@@ -2,6 +2,7 @@ package keycmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,9 +24,29 @@ func keysShow(a *base.App) *cobra.Command {
 		Short: "Show a key: its nodes, its newest backup, and its certificates",
 		Args:  cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
-			table := func(d api.GetKeyResponse, row func(...any)) { keyTable(d, slotsOnDemand(c.Context(), a), row) }
+			table := func(d api.GetKeyResponse, row func(...any)) {
+				keyTable(d, slotsOnDemand(c.Context(), a), row)
+				vanishedNamesakeRows(c.Context(), a, d, row)
+			}
 			return base.Call(a, api.GetKey, find, table)(c, args)
 		},
+	}
+}
+
+// vanishedNamesakeRows names the vanished keys whose label or ID the key has. Somebody who asks for one of them by that name gets this key.
+func vanishedNamesakeRows(ctx context.Context, a *base.App, d api.GetKeyResponse, row func(...any)) {
+	list, err := api.ListVanishedKeys.Call(ctx, a.Client(), api.Page{})
+	if err != nil {
+		a.Note("Warning: it is not known whether a vanished key had this name: " + err.Error())
+	}
+
+	for _, v := range list {
+		sameID := v.Key.ID != "" && v.Key.ID == d.Key.ID
+		sameLabel := v.Key.Label != "" && v.Key.Label == d.Key.Label
+		if v.Slot == d.Slot && (sameID || sameLabel) {
+			row("")
+			row("Vanished key", fmt.Sprintf(`another key had this label or ID: see "keyferry keys show %s %.16s"`, v.Slot, v.Key.Fingerprint))
+		}
 	}
 }
 
