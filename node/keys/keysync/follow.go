@@ -129,7 +129,9 @@ func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []updat
 		}
 
 		key := keyforms.Known(have[fp])
-		u.Adaptation = entries.Adaptation(hsm.Incoming{Key: key, Certificates: index.Copied(key)}, in, mine, u.to)
+		onToken := hsm.Incoming{Key: key, Certificates: index.Copied(key)}
+		u.followSubject(onToken, in, mine)
+		u.Adaptation = entries.Adaptation(onToken, in, mine, u.to)
 		u.Beside = certificatesWithID(edit.Objects, key.ID)
 		if other, what := reports.Conflict(r.pkg.Head.Header.Source, r.y.h.Name(), fp); other != "" {
 			r.fail(fp, fmt.Errorf("another key here has its new %s (fingerprint %s): rename or remove one of them", what, acts.Short(other)))
