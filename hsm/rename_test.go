@@ -7,6 +7,7 @@ import (
 	"crypto/x509/pkix"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -134,6 +135,53 @@ func TestDestroyTakesTheChain(t *testing.T) {
 		if got := holds(t, tok); got != c.want {
 			t.Errorf("%s: the token has %q", name, got)
 		}
+	}
+}
+
+// A key returns with an ID that it had before a rename. Its CA is stored under its ID, and has stayed on the token for another key.
+func TestReturningKeyFindsItsChain(t *testing.T) {
+	m := hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir()))
+	from := hsmtest.NewToken(t, m, "backup")
+	ca := generate(t, from, kinds[1], 9)
+	issuer := certificate(t, from, ca)
+	keys := []hsm.Key{generate(t, from, kinds[0], 1), generate(t, from, kinds[0], 2)}
+	tok := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "slot")
+	to := newReceiver(t, tok)
+
+	// bring imports a key, with its CA under the ID caID.
+	bring := func(key hsm.Key, caID byte) {
+		envelope, incoming := send(t, from, to, key)
+		incoming[0].Certificates = []hsm.Certificate{
+			{ID: key.ID, Label: key.Label, DER: issue(t, from, key, ca)},
+			{ID: []byte{caID}, Label: "CA", DER: issuer.DER},
+		}
+		if arrived := receive(t, to, envelope, incoming); arrived[0].Err != nil {
+			t.Fatal(arrived[0].Err)
+		}
+	}
+
+	first := func() hsm.Key {
+		list := objects(t, tok).Keys
+		return list[slices.IndexFunc(list, func(k hsm.Key) bool { return bytes.Equal(k.Public, keys[0].Public) })]
+	}
+
+	copiesOfCA := func() int { // on the token
+		return len(slices.DeleteFunc(slices.Clone(objects(t, tok).Certificates), func(c hsm.Certificate) bool { return c.Label != "CA" }))
+	}
+
+	bring(keys[0], 1)
+	bring(keys[1], 2)
+	if n := copiesOfCA(); n != 2 {
+		t.Fatalf("two keys that each have the CA under their ID have brought %d copies", n)
+	}
+
+	if err := tok.Rename(t.Context(), first(), []byte{7}, "renamed"); err != nil {
+		t.Fatal(err)
+	}
+	destroy(t, tok, first())
+	bring(keys[0], 1)
+	if n := copiesOfCA(); n != 2 {
+		t.Errorf("after its return, the token has %d copies of the CA: %s", n, holds(t, tok))
 	}
 }
 

@@ -50,6 +50,11 @@ func (x ObjectIndex) Clone() ObjectIndex {
 // Lookup returns the objects that have a name. The caller must not modify the result.
 func (x ObjectIndex) Lookup(n ObjectName) []pkcs11.ObjectHandle { return x.named[n] }
 
+// HasKeyWithID reports whether a private or secret key has an ID.
+func (x ObjectIndex) HasKeyWithID(id []byte) bool {
+	return slices.ContainsFunc(x.Lookup(byID(id)), func(h pkcs11.ObjectHandle) bool { return x.Objects[h].IsKey() })
+}
+
 // lookupIn is like ObjectIndex.Lookup, but goes through all objects.
 func lookupIn(v p11.ObjectMap, n ObjectName) (list []pkcs11.ObjectHandle) {
 	value := []byte(n.value)

@@ -6,6 +6,7 @@ package transfer
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/worker/keymgmt"
@@ -21,6 +22,10 @@ func storeCompanions(w *tokens.Worker, tr *Transfer, k hsm.Incoming) (made []p11
 		if !bytes.Equal(c.ID, k.ID) && tr.hasCompanion(newCompanionID(pkcs11.CKO_CERTIFICATE, nil, c.DER)) {
 			continue
 		}
+		if tr.hasLeftIssuer(k.Key, c) {
+			continue
+		}
+
 		h, err := storeOne(w, tr, newCompanionID(pkcs11.CKO_CERTIFICATE, c.ID, c.DER), p11.CertificateAttributes(c))
 		made = append(made, h...)
 		if err != nil {
@@ -41,6 +46,20 @@ func storeCompanions(w *tokens.Worker, tr *Transfer, k hsm.Incoming) (made []p11
 	}
 
 	return made, nil
+}
+
+// hasLeftIssuer reports whether c is the certificate of a key's CA that the token has with the same label, under an ID that no key has. A key
+// leaves it there if other keys need it, and may return under another ID. Keys that each have the CA under their own ID keep it that way.
+func (tr *Transfer) hasLeftIssuer(k hsm.Key, c hsm.Certificate) bool {
+	public := p11.Object{Class: pkcs11.CKO_CERTIFICATE, Values: map[uint][]byte{pkcs11.CKA_VALUE: c.DER}}.OwnPairing().Public
+	if len(public) == 0 || bytes.Equal(public, k.Public) {
+		return false
+	}
+
+	return slices.ContainsFunc(tr.objectsBefore.Lookup(tokens.ByPublic(public)), func(h pkcs11.ObjectHandle) bool {
+		o := tr.objectsBefore.Objects[h]
+		return o.IsCertificateIn([][]byte{c.DER}) && p11.LabelOf(o) == c.Label && !tr.objectsBefore.HasKeyWithID(o.Values[pkcs11.CKA_ID])
+	})
 }
 
 // storeOne stores one companion on the token, unless an equal one exists.

@@ -70,7 +70,7 @@ func undoImport(w *tokens.Worker, tr *Transfer, made []p11.CreatedObject, err er
 // storeAll stores the companions of a verified key, and then the key. sessionKey is the session object to copy, or 0. It returns
 // the new objects, with the key first, even after an error.
 func storeAll(w *tokens.Worker, tr *Transfer, k hsm.Incoming, sessionKey pkcs11.ObjectHandle) ([]p11.CreatedObject, error) {
-	certificates, err := storeCompanions(w, tr, hsm.Incoming{Key: hsm.Key{ID: k.ID}, Certificates: k.Certificates})
+	certificates, err := storeCompanions(w, tr, hsm.Incoming{Key: hsm.Key{ID: k.ID, Public: k.Public}, Certificates: k.Certificates})
 	if err != nil {
 		return certificates, err
 	}

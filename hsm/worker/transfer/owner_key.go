@@ -230,7 +230,7 @@ func unwrapOneWithOwnerKey(w *tokens.Worker, tr *Transfer, k hsm.Incoming, keep 
 	var certificates []p11.CreatedObject
 	tr.addedCompanions = nil
 	if err == nil && keep && !w.Profile.OnCard() { // a card takes certificates only after a restart; see hsm.Import.Finish
-		certificates, err = storeCompanions(w, tr, hsm.Incoming{Key: hsm.Key{ID: k.ID}, Certificates: k.Certificates})
+		certificates, err = storeCompanions(w, tr, hsm.Incoming{Key: hsm.Key{ID: k.ID, Public: k.Public}, Certificates: k.Certificates})
 	}
 	if err == nil {
 		err = withWrappingKey(w, tr.Session, tr.wrappingKey.Name, func(f tokens.Family, found hsm.FoundKey) (err error) {

@@ -33,21 +33,28 @@ func (y *Importer) missingCertificates(reports *entries.Slot, slot string, k syn
 			continue
 		}
 
-		one := hsm.Certificate{ID: id, Label: c.Label, DER: c.DER}
-		own := true
-		if c.Exact != nil && c.Exact.ID != k.ID { // a CA certificate
-			one.ID, one.Label, _ = keyforms.Names("", "", c.Exact)
-			own = false
-		}
-
-		if !slices.ContainsFunc(o.Certificates, func(have hsm.Certificate) bool {
-			return (!own || bytes.Equal(have.ID, id)) && bytes.Equal(have.DER, c.DER)
-		}) {
+		if one, stored := placeOf(c, k, id, o.Certificates); !stored {
 			missing = append(missing, one)
 		}
 	}
 
 	return missing
+}
+
+// placeOf returns a certificate of the key k as it belongs on a token where k has the ID id, and whether it is among those of the token.
+// One copy of a CA's certificate is enough, under any ID.
+func placeOf(c syncpkg.Certificate, k syncpkg.Key, id []byte, onToken []hsm.Certificate) (one hsm.Certificate, stored bool) {
+	one = hsm.Certificate{ID: id, Label: c.Label, DER: c.DER}
+	certified := keyforms.Certified(one)
+	own := certified == k.Fingerprint() || certified == ""
+	if c.Exact != nil && c.Exact.ID != k.ID { // a CA certificate with an ID of its own
+		one.ID, one.Label, _ = keyforms.Names("", "", c.Exact)
+		own = false
+	}
+
+	return one, slices.ContainsFunc(onToken, func(have hsm.Certificate) bool {
+		return (!own || bytes.Equal(have.ID, id)) && bytes.Equal(have.DER, c.DER)
+	})
 }
 
 // addCertificates adds missing certificates to an existing key. Failing to add one does not stop the import of other keys.
