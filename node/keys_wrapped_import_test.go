@@ -92,6 +92,20 @@ func TestWrappedKeyInDomain(t *testing.T) {
 	if left := m.State().ImportKeys; len(left) > 0 {
 		t.Errorf("the token still has %+v", left)
 	}
+
+	// The file of an AES key is recognized without its import key.
+	importKey = need(m.ImportKeys.Create(ctx, console, vault, 0, ""))(t)
+	secret, checkValue := wraptest.NewAES(t, 32)
+	file = keywrap.WrappedKey{Wrapped: wraptest.Wrap(t, []byte(importKey.PublicKey), secret, crypto.SHA1), CheckValue: checkValue}
+	if made := need(m.Issuing.UploadWrapped(ctx, console, vault, issuing.NewKey{Label: "data"}, file))(t); !made.ImportKeyEnded {
+		t.Errorf("the import key has stayed: %+v", made)
+	}
+	if _, err := m.Issuing.UploadWrapped(ctx, console, vault, issuing.NewKey{Label: "data"}, file); acts.ReasonOf(err) != acts.KeyImported {
+		t.Errorf("the same file again: %v", err)
+	}
+	if _, err := m.Issuing.UploadWrapped(ctx, console, vault, issuing.NewKey{Label: "root"}, file); err == nil || acts.ReasonOf(err) == acts.KeyImported {
+		t.Errorf("the same file with the label of another key: %v", err)
+	}
 }
 
 // The node stops between storing the key and destroying the import key.

@@ -30,11 +30,17 @@ type RecordImportKey struct {
 	Slot  string                `json:"slot"`
 	Key   model.ListedImportKey `json:"key"`
 	Opens string                `json:"opens,omitempty"` // the fingerprint of the key in the file; empty for a new import key
+	File  string                `json:"file,omitempty"`  // for an AES key, the Digest of its model.WrappedFile
 }
 
 func (c *RecordImportKey) Kind() string               { return "import-key.record" }
 func (c *RecordImportKey) Describe() (string, string) { return "slot/" + c.Slot, "" }
 
 func (c *RecordImportKey) Validate() error {
-	return model.Check(model.CheckLabel(c.Slot), c.Key.Validate(), model.Optional(c.Opens, model.CheckFingerprint(c.Opens)))
+	return model.Check(
+		model.CheckLabel(c.Slot),
+		c.Key.Validate(),
+		model.Optional(c.Opens, model.CheckFingerprint(c.Opens)),
+		model.Optional(c.File, model.Check(model.CheckHash("digest of a wrapped file", c.File), model.CheckFingerprint(c.Opens))),
+	)
 }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -27,6 +28,14 @@ func applyRecordImportKey(c *commands.RecordImportKey, s *state.State, m model.M
 		k.OpensAny = false // it does not exist yet
 	}
 	putImportKey(s, k)
+
+	if c.File != "" {
+		file := model.WrappedFile{Slot: c.Slot, Key: c.Opens, Digest: c.File}
+		s.WrappedFiles = cow.With(s.WrappedFiles, model.DestructionName(c.Slot, c.Opens), file)
+		if len(s.WrappedFiles) > model.KeptWrappedFiles {
+			maps.DeleteFunc(s.WrappedFiles, func(_ string, f model.WrappedFile) bool { return f != file && !s.KnowsKey(f.Slot, f.Key) })
+		}
+	}
 	return nil
 }
 

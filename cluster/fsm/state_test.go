@@ -55,6 +55,7 @@ func TestStateRoundTrip(t *testing.T) {
 		Slot:            "payments", Tokens: []model.ImportToken{{Node: "node1", Serial: "100"}},
 		Opens: []string{"key-1"}, OpensAny: true, Era: "first", Ended: epoch,
 	}}
+	s.WrappedFiles = map[string]model.WrappedFile{model.DestructionName("payments", "key-1"): {Slot: "payments", Key: "key-1", Digest: testInvite(3)}}
 	retireIdentityKeys(s, []model.PastIdentity{{Key: testNode("node9").Key}})
 	s.Settings.RequirePasskey = true
 	s.Settings.Offline = true

@@ -9,6 +9,9 @@ import (
 const (
 	MaxListedImportKeys = 64   // on one token; Keyferry creates at most eight that are valid at a time
 	MaxOpenedKeys       = 1000 // of one import key; beyond that, it counts as opening any key
+
+	// KeptWrappedFiles is the size of State.WrappedFiles above which a new record drops those of the keys that their slots no longer know.
+	KeptWrappedFiles = 10_000
 )
 
 // An ImportKey is an RSA key on a token, for which another system wraps keys. With such a file, it yields the key to anybody who has the
@@ -87,4 +90,11 @@ func (k ImportKey) WithToken(t ImportToken) ImportKey {
 		k.Tokens = append(slices.Clip(k.Tokens), t)
 	}
 	return k
+}
+
+// A WrappedFile says in which file an AES key has come to a slot. It outlives the import key, without which no HSM opens the file again.
+type WrappedFile struct {
+	Slot   string `json:"slot"`
+	Key    string `json:"key"`    // fingerprint
+	Digest string `json:"digest"` // SHA-256 of the file and its check value
 }

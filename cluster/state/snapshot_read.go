@@ -270,6 +270,8 @@ func (r *reader) readKeys(raw rawRecord) error {
 		return within(s.Packages, r.pkg, func(p *model.Package) error { return set(&p.Refusals, raw.Key, raw.Value) })
 	case "import-key":
 		return set(&s.ImportKeys, raw.Key, raw.Value)
+	case "wrapped-file":
+		return set(&s.WrappedFiles, raw.Key, raw.Value)
 	case "export":
 		return set(&s.Exports, raw.Key, raw.Value)
 	case "exported":

@@ -112,6 +112,7 @@ func (s *State) encode(w *recordWriter) {
 	putAll(w, "export", s.Exports)
 	putAll(w, "exported", s.Exported)
 	putAll(w, "import-key", s.ImportKeys)
+	putAll(w, "wrapped-file", s.WrappedFiles)
 	s.encodeBackup(w)
 	s.encodeNotices(w)
 	putAll(w, "destination", s.Destinations)

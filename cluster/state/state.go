@@ -52,7 +52,8 @@ type State struct {
 	Exports  map[string]model.Export   `json:"exports,omitempty"`  // by recipient and slot: the exports that are open
 	Exported map[string]model.Exported `json:"exported,omitempty"` // by key and recipient: who has got a key; never removed
 
-	ImportKeys map[string]model.ImportKey `json:"import_keys,omitempty" since:"8"` // by model.ImportKeyName
+	ImportKeys   map[string]model.ImportKey   `json:"import_keys,omitempty" since:"8"`   // by model.ImportKeyName
+	WrappedFiles map[string]model.WrappedFile `json:"wrapped_files,omitempty" since:"8"` // by fingerprint and slot: the latest of each key
 
 	Removed map[string]model.Slot `json:"removed,omitempty"` // by Slot.ID: slots that have lost their last token
 

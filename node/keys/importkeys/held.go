@@ -56,9 +56,10 @@ func (h *Held) Release() { <-h.lock }
 // Valid returns the import keys that have neither expired nor ended. The one that lasts longest is first.
 func (h *Held) Valid(ctx context.Context) ([]hsm.Key, error) { return h.k.valid(ctx, h.slot, h.Token) }
 
-// Opened records that an import key has opened the file of a key. Call it before the key is stored.
-func (h *Held) Opened(ctx context.Context, importKey hsm.Key, fingerprint string) error {
-	return h.record(ctx, importKey, fingerprint)
+// Opened records that an import key has opened the file of a key. Call it before the key is stored. file is the digest for a
+// model.WrappedFile, or empty.
+func (h *Held) Opened(ctx context.Context, importKey hsm.Key, fingerprint, file string) error {
+	return h.record(ctx, importKey, fingerprint, file)
 }
 
 // EndsWith reports whether a key is in a key domain once this slot has it, so that an import key which opens it ends.
@@ -73,8 +74,8 @@ func (h *Held) End(ctx context.Context, importKey hsm.Key) error {
 }
 
 // record sends a RecordImportKey. During an upgrade it cannot, and the import key counts as opening any key afterwards.
-func (h *Held) record(ctx context.Context, importKey hsm.Key, opens string) error {
-	cmd := &commands.RecordImportKey{Slot: h.slot, Key: listedAs(importKey), Opens: opens}
+func (h *Held) record(ctx context.Context, importKey hsm.Key, opens, file string) error {
+	cmd := &commands.RecordImportKey{Slot: h.slot, Key: listedAs(importKey), Opens: opens, File: file}
 	if h.k.h.State().CheckSupported(cmd) != nil {
 		return nil
 	}

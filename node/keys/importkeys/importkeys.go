@@ -132,7 +132,7 @@ func (h *Held) checkRoom(ctx context.Context) error {
 // create records an import key, creates it and tests it. After a failure it removes what was created.
 func (h *Held) create(ctx context.Context, expires time.Time, hash crypto.Hash) (keywrap.ImportKey, error) {
 	id := fmt.Sprintf("%s%d-%s", idPrefix, expires.Unix(), rand.Text()[:6])
-	if err := h.record(ctx, hsm.Key{ID: []byte(id)}, ""); err != nil {
+	if err := h.record(ctx, hsm.Key{ID: []byte(id)}, "", ""); err != nil {
 		return keywrap.ImportKey{}, err
 	}
 	defer h.tryReport(ctx)

@@ -53,6 +53,10 @@ func (i *Issuing) UploadWrapped(ctx context.Context, caller callers.Caller, slot
 		return Created{}, err
 	}
 
+	if err := w.checkNotRepeated(i.h.State()); err != nil {
+		return Created{}, err
+	}
+
 	held, err := i.ImportKeys.Hold(ctx, slot)
 	if err != nil {
 		return Created{}, err
@@ -68,7 +72,7 @@ func (i *Issuing) UploadWrapped(ctx context.Context, caller callers.Caller, slot
 
 	store := func(ctx context.Context, key hsm.Key) error {
 		w.key = key
-		if err := held.Opened(ctx, w.importKey, fingerprint); err != nil {
+		if err := held.Opened(ctx, w.importKey, fingerprint, w.digest()); err != nil {
 			return err
 		}
 		if err := w.store(ctx, held.Token); err != nil {

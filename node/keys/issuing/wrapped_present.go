@@ -2,12 +2,15 @@ package issuing
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/importkeys"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -64,7 +67,7 @@ func (i *Issuing) hasImportKeys(slot string) bool {
 func (i *Issuing) notePresent(ctx context.Context, held *importkeys.Held, w *wrappedImport) (ended bool, err error) {
 	ctx = context.WithoutCancel(ctx)
 	fingerprint := keyforms.Fingerprint(w.key)
-	if err := held.Opened(ctx, w.importKey, fingerprint); err != nil {
+	if err := held.Opened(ctx, w.importKey, fingerprint, w.digest()); err != nil {
 		return false, err
 	}
 	if !i.h.State().InDomain(fingerprint) {
@@ -80,4 +83,33 @@ func (i *Issuing) refuseRepeated(ctx context.Context, held *importkeys.Held, w *
 		return fmt.Errorf("%w; the import key was destroyed, because this key is in a key domain", refusal)
 	}
 	return errors.Join(refusal, err)
+}
+
+// digest identifies the file of an AES key together with its check value. It is empty for a private key, which its public key identifies.
+func (w *wrappedImport) digest() string {
+	if w.checkValue == nil {
+		return ""
+	}
+
+	file := sha256.Sum256(w.file)
+	sum := sha256.Sum256(append(file[:], w.checkValue...))
+	return hex.EncodeToString(sum[:])
+}
+
+// checkNotRepeated refuses a file that an HSM has opened before, if the slot has its AES key under the same label. That needs no import key,
+// and the one that has opened the file is on record already.
+func (w *wrappedImport) checkNotRepeated(s *state.State) error {
+	digest := w.digest()
+	for _, f := range s.WrappedFiles {
+		if f.Slot != w.slot || f.Digest != digest {
+			continue
+		}
+
+		for _, inv := range s.Keys[w.slot] {
+			if h, has := inv.List().Lookup(f.Key); has && h.Label == hsm.Shown(w.key.Label) {
+				return acts.Because(acts.KeyImported, acts.Refuse("this key is already in slot %q, with the label %q", w.slot, h.Label))
+			}
+		}
+	}
+	return nil
 }

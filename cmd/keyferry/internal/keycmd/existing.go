@@ -69,7 +69,7 @@ func existingImport(ctx context.Context, a *base.App, slot string, n issuing.New
 	return e, nil
 }
 
-// existingAES compares a wrapped AES key with the key that has its label. Only the HSM can identify the key in the file, so this makes a
+// existingAES compares a wrapped AES key with the key that has its label. Only the node can identify the key in the file, so this makes a
 // dry run of the import. A key that cannot be compared counts as different.
 func existingAES(ctx context.Context, a *base.App, slot string, n issuing.NewKey, wrapped keywrap.WrappedKey) (*base.Existing, error) {
 	e, d, err := keyWithLabel(ctx, a, slot, n)
@@ -88,19 +88,18 @@ func existingAES(ctx context.Context, a *base.App, slot string, n issuing.NewKey
 	if err != nil {
 		return nil, err
 	}
-	if !slices.Contains(d.Holders, s.Node) {
-		e.Differs("it is not on %s, so it cannot be compared with the one in the file. Run this command on a node that has it", s.Node)
-		return e, nil
-	}
 
 	q := api.ImportWrappedKeyRequest{SlotRef: api.SlotRef{Slot: slot}, NewKey: issuing.NewKey{Label: n.Label}, WrappedKey: wrapped}
 	_, err = base.Foresee(ctx, a, api.ImportWrappedKey, q)
 	switch refusal, _ := errors.AsType[*api.Error](err); {
 	case err != nil && refusal == nil:
 		return nil, err
+	case err != nil && refusal.Reason == acts.KeyImported: // it is the same
+	case !slices.Contains(d.Holders, s.Node):
+		e.Differs("it is not on %s, so it cannot be compared with the one in the file. Run this command on a node that has it", s.Node)
 	case err == nil, refusal.Reason == acts.KeyExists: // the import checks the names only after it has compared the keys
 		e.Differs("it is another key than the one in the file")
-	case refusal.Reason != acts.KeyImported:
+	default:
 		e.Differs("Keyferry cannot confirm that it is the one in the file: %v", err)
 	}
 	return e, nil
