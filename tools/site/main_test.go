@@ -87,6 +87,7 @@ func TestSite(t *testing.T) {
 var queries = []string{
 	"How do I restore a lost cluster?", "Stolen NODES", "keyferry keys destroy --dry-run", "CKR_PIN_INCORRECT disk_full", "pkcs11 PKCS#12 m-of-n",
 	"The mail server doesn’t accept an address of the recipient ops.", "escrowing rehearsings", "delete the PIN, delete the key",
+	"roll back failed upgrade", "log in to back up", "how many nodes for high availability",
 	"<img src=x> backup -- _ #", "constructor __proto__ Größe ２ 🔑 slot",
 }
 

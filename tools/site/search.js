@@ -8,11 +8,16 @@ const tokens = text => text.match(token) ?? [];
 const passages = section => section.Passages ?? [];
 
 function words(text) {
-  return tokens(text.toLowerCase()).flatMap(whole => {
+  const list = [];
+  for (const whole of tokens(text.toLowerCase())) {
     const parts = whole.split(/[-_#]/).filter(Boolean);
-    if (parts.length > 0 && /^--|_/.test(whole)) return [...parts, whole];
-    return parts.length > 1 ? [...parts, parts.join("")] : parts;
-  });
+    const previous = list.at(-1);
+    list.push(...parts);
+    if (parts.length > 0 && /^--|_/.test(whole)) list.push(whole);
+    else if (parts.length > 1) list.push(parts.join(""));
+    else if (parts.length === 1 && index.Compounds.includes(previous + parts[0])) list.push(previous + parts[0]);
+  }
+  return list;
 }
 
 function term(word) {
@@ -48,12 +53,20 @@ function closeness(text, query) {
   return [...counts].reduce((sum, [t, n]) => sum + n * index.Terms[t].Rarity, 0);
 }
 
+function fit(text, query) {
+  const rarity = list => list.reduce((sum, t) => sum + index.Terms[t].Rarity, 0);
+  const all = rarity(terms(text));
+  const asked = rarity(terms(text).filter(t => query.includes(t)));
+  return Math.floor(closeness(text, query) * (all + asked) / Math.max(all, 1));
+}
+
 function read(match, query) {
-  const all = passages(match.section).map(passage => closeness(passage, query));
+  const all = passages(match.section).map(passage => fit(passage, query));
   const best = Math.max(0, ...all);
-  const subject = match.section.Heading || match.section.Page;
-  const named = terms(subject).every((t, i) => t === query[i]) ? terms(subject).length : 0;
-  const score = (match.score + best + closeness(subject, query)) * Math.max(named, 1);
+  const headings = [match.section.Heading || match.section.Page, ...match.section.Phrases ?? []];
+  const heading = Math.max(...headings.map(text => fit(text, query)));
+  const named = headings.map(terms).filter(own => own.every((t, i) => t === query[i]));
+  const score = (match.score + 2 * (best + heading)) * Math.max(1, ...named.map(own => own.length));
   return { ...match, score, passage: Math.max(0, all.indexOf(best)) };
 }
 

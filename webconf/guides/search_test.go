@@ -23,12 +23,19 @@ var smallManual = map[string]string{
 		"## keyferry nodes remove\nRemove it.\n<!-- end -->\n## Rotation\nRotate the wrapping key.",
 }
 
+const smallSubjects = `# A comment.
+
+nodes#apps: hardware requirements; capacity planning; backup
+nodes#after-a-theft: hardware loss; legal requirements
+nodes#after-a-theft: incident
+`
+
 func searchSmallManual() func(query string) fulltext.Result {
 	files := fstest.MapFS{}
 	for name, text := range smallManual {
 		files[name] = &fstest.MapFile{Data: []byte(text)}
 	}
-	return newManual(files).searchIndex().Search
+	return newManual(files).searchIndex(smallSubjects).Search
 }
 
 func namesOf(r fulltext.Result) []string {
@@ -49,6 +56,9 @@ func TestSearchRanks(t *testing.T) {
 		{"a synonym", "deleting nodes", "nodes#remove-a-node"},
 		{"another spelling", "pkcs7", "renew#ask-the-issuer"},
 		{"a flag before its words", "--dry-run", "nodes#remove-a-node"},
+		{"a phrase of the subject index", "incident", "nodes#after-a-theft"},
+		{"one phrase before the words of two", "requirements for hardware", "nodes#apps"},
+		{"a compound in two words", "back up", "nodes#apps"},
 		{"a command", "keyferry nodes remove node7", "commands#keyferry-nodes-remove"},
 		{"a message", `Error: node7: cannot write "/var/x": the disk is full`, "nodes#messages"},
 	} {
@@ -114,11 +124,23 @@ func TestSearchOfTheManual(t *testing.T) {
 		"undo deleted key":             "restore-from-a-backup#restore-one-key",
 		"wipe node before disposal":    "change-nodes#wipe",
 		"replace web certificate":      "console-certificate",
+		"roll back failed upgrade":     "upgrade#go-back",
+		"RBAC":                         "roles-and-policies#roles",
 	} {
 		got := namesOf(SearchIndex().Search(query))
 		if !slices.ContainsFunc(got[:min(len(got), 5)], func(name string) bool { return strings.HasPrefix(name, want) }) {
 			t.Errorf("%q finds %v, want %s among the first five", query, got, want)
 		}
+	}
+}
+
+func TestSubjectsNameSections(t *testing.T) {
+	phrases := phrasesByPath(subjects)
+	for _, s := range SearchIndex().Sections {
+		delete(phrases, s.Path)
+	}
+	for path := range phrases {
+		t.Errorf("subjects.txt names %s, which is not a section of the manual", strings.TrimPrefix(path, Root+"/"))
 	}
 }
 
@@ -139,7 +161,7 @@ func TestWordsOfOtherProducts(t *testing.T) {
 func BenchmarkSearch(b *testing.B) {
 	b.Run("first", func(b *testing.B) {
 		for b.Loop() {
-			embedded().searchIndex()
+			embedded().searchIndex(subjects)
 		}
 	})
 

@@ -16,6 +16,9 @@ const (
 	apiWeight       = 55
 )
 
+// subjectBonus is added to the weight of a section in subjects.txt, which lists what people look for most.
+const subjectBonus = 15
+
 // maxPassage is the number of words after which a passage is cut, which bounds an excerpt.
 const maxPassage = 45
 

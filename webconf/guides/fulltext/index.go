@@ -7,6 +7,7 @@ package fulltext
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/kljensen/snowball/english"
@@ -18,6 +19,7 @@ type Section struct {
 	Heading  string // empty at the beginning of a page
 	Path     string
 	Passages []string // its sentences, rows of tables and lines of code
+	Phrases  []string `json:",omitempty"` // other words under which people look for it
 	Weight   int      // the percentage of its score that counts
 }
 
@@ -28,7 +30,7 @@ type Index struct {
 	Terms    []Term
 
 	// The settings of Search are here so that the website has the same.
-	Endings                                            []string
+	Endings, Compounds                                 []string
 	MinStem, MaxQuery, Candidates, MaxHits, HitsOfPage int
 }
 
@@ -47,6 +49,7 @@ const (
 	lengthEffect  = 0.6 // b
 	pageWeight    = 1.5
 	headingWeight = 4
+	phraseWeight  = 2
 	usualHeading  = 3   // terms
 	scale         = 100 // to whole numbers
 )
@@ -55,7 +58,8 @@ const (
 func New(sections []Section, synonyms [][]string) *Index {
 	x := &Index{
 		Sections: sections, Words: map[string]int32{},
-		Endings: endings, MinStem: minStem, MaxQuery: maxQuery, Candidates: candidates, MaxHits: maxHits, HitsOfPage: hitsOfPage,
+		Endings: endings, Compounds: compounds,
+		MinStem: minStem, MaxQuery: maxQuery, Candidates: candidates, MaxHits: maxHits, HitsOfPage: hitsOfPage,
 	}
 	b := builder{Index: x, stems: map[string]int32{}}
 	for _, word := range fillers {
@@ -149,6 +153,13 @@ func (b builder) score(section int, body []int32, averageLength float64) {
 		frequency[t] += headingWeight / relative(len(subject), usualHeading)
 	}
 
+	// A term counts once, however many phrases repeat it.
+	phrases := b.add(strings.Join(s.Phrases, " "))
+	slices.Sort(phrases)
+	for _, t := range slices.Compact(phrases) {
+		frequency[t] += phraseWeight
+	}
+
 	for t, f := range frequency {
 		term := &b.Terms[t]
 		term.Sections = append(term.Sections, int32(section))
@@ -166,7 +177,9 @@ func (b builder) finish() {
 	for i := range b.Terms {
 		t := &b.Terms[i]
 		having := float64(len(t.Sections))
-		rarity := math.Log(1 + (float64(len(b.Sections))-having+0.5)/(having+0.5))
+
+		// The root keeps one rare word of a question, which is often an accident of its wording, from outweighing all others.
+		rarity := math.Sqrt(math.Log(1 + (float64(len(b.Sections))-having+0.5)/(having+0.5)))
 		t.Rarity = int32(math.Ceil(scale * rarity))
 		for j, score := range t.Scores {
 			t.Scores[j] = int32(math.Ceil(float64(score) * rarity))

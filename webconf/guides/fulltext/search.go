@@ -92,23 +92,26 @@ func (x *Index) sort(matches []match) {
 	slices.SortFunc(matches, func(a, b match) int { return cmp.Or(weighted(b)-weighted(a), a.section-b.section) })
 }
 
-// read finds the passage that is closest to the query, and raises the score for it and for the heading.
+// read raises the score for the passage that fits the query best, and for the heading or phrase that does.
 func (x *Index) read(m *match, terms []int32) {
 	s := x.Sections[m.section]
 	best := 0
 	for i, passage := range s.Passages {
-		if c := x.closeness(passage, terms); c > best {
+		if c := x.fit(passage, terms); c > best {
 			best = c
 			m.passage = i
 		}
 	}
-	m.score += best + x.closeness(s.subject(), terms)
 
 	// A command begins with the heading of its help, whatever its arguments are. A longer heading is surer.
-	subject := x.terms(s.subject())
-	if len(subject) > 1 && slices.Equal(subject, terms[:min(len(terms), len(subject))]) {
-		m.score *= len(subject)
+	heading, named := 0, 1
+	for _, text := range append([]string{s.subject()}, s.Phrases...) {
+		heading = max(heading, x.fit(text, terms))
+		if own := x.terms(text); slices.Equal(own, terms[:min(len(terms), len(own))]) {
+			named = max(named, len(own))
+		}
 	}
+	m.score = (m.score + 2*(best+heading)) * named
 }
 
 // closeness adds the rarity of each term of the query that a text has. A term counts twice if it follows the same term
@@ -131,6 +134,18 @@ func (x *Index) closeness(text string, query []int32) int {
 		sum += n * int(x.Terms[t].Rarity)
 	}
 	return sum
+}
+
+// fit is the closeness of a text, and up to twice that if the query has all of its terms.
+func (x *Index) fit(text string, query []int32) int {
+	var all, asked int
+	for _, t := range x.terms(text) {
+		all += int(x.Terms[t].Rarity)
+		if slices.Contains(query, t) {
+			asked += int(x.Terms[t].Rarity)
+		}
+	}
+	return x.closeness(text, query) * (all + asked) / max(all, 1)
 }
 
 // excerpt returns the best passage and the next one.

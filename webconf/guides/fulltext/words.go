@@ -21,7 +21,7 @@ func tokens(text string) iter.Seq[string] {
 }
 
 // words returns the words of a text in lower case. A token of several parts is one more word after them: a name as it is,
-// and any other without its joiners, so that "pkcs11" finds "PKCS#11".
+// and any other without its joiners, so that "pkcs11" finds "PKCS#11". The same holds for the two words of a compound.
 func words(text string) []string {
 	var list []string
 	for token := range tokens(strings.ToLower(text)) {
@@ -32,16 +32,21 @@ func words(text string) []string {
 			list = append(list, token)
 		case len(parts) > 1:
 			list = append(list, strings.Join(parts, ""))
+		case len(parts) == 1 && begin > 0 && slices.Contains(compounds, list[begin-1]+parts[0]):
+			list = append(list, list[begin-1]+parts[0])
 		}
 	}
 	return list
 }
 
+// compounds are written as one word or as two.
+var compounds = strings.Fields("backup datacenter failover hostname lockout login logout rollback rollover setup shutdown smartcard")
+
 // fillers say nothing about the subject of a question. The last line has what remains of words such as "doesn't".
 var fillers = strings.Fields(`
 	a about am an and any are as at be been being but by can could did do does for from had has have how i if in into is it its
-	many me much must my now of on or our please should so than that the their them then there these they this those to us was we were
-	what when where which who why will with would you your
+	me must my now of on or our please should so than that the their them then there these they this those to us was we were
+	what when which why will with would you your
 	aren couldn didn doesn don isn ll re s t ve wasn won`)
 
 // endings lead from a form that the text lacks to a word or stem that it has. So a query needs no stemmer.
