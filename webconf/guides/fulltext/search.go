@@ -103,10 +103,12 @@ func (x *Index) read(m *match, terms []int32) {
 		}
 	}
 
-	// A command begins with the heading of its help, whatever its arguments are. A longer heading is surer.
-	heading, named := 0, 1
+	heading := 0
+	named := 1
 	for _, text := range append([]string{s.subject()}, s.Phrases...) {
 		heading = max(heading, x.fit(text, terms))
+
+		// A query may begin with a whole heading, as a command does with that of its help. A longer heading is surer.
 		if own := x.terms(text); slices.Equal(own, terms[:min(len(terms), len(own))]) {
 			named = max(named, len(own))
 		}

@@ -47,6 +47,7 @@ var fillers = strings.Fields(`
 	a about am an and any are as at be been being but by can could did do does for from had has have how i if in into is it its
 	me must my now of on or our please should so than that the their them then there these they this those to us was we were
 	what when which why will with would you your
+	integrate integration possible procedure properly want
 	aren couldn didn doesn don isn ll re s t ve wasn won`)
 
 // endings lead from a form that the text lacks to a word or stem that it has. So a query needs no stemmer.
