@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
 
@@ -126,24 +127,40 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.says("twice", coverage.Present, "")
 	})
 
-	p.scene("public key objects with different subjects from the start", func() {
+	// returning gives node2 a key with a certificate and its subject, as after a forced recovery. The nodes in certified have the certificate.
+	returning := func(label string, certified ...int) {
 		p.synchronize(model.ByHand)
-		private, public := pair("subjects")
+		private, public := pair(label)
 		p.others[0].Create(public) // first, or a scan in between would take it for a later change
 		p.others[0].Create(private)
 		p.report(0)
 
 		listed, err := p.members[0].Sync.Here(p.t.Context(), "demo")
-		at := slices.IndexFunc(listed.Keys, func(k hsm.Key) bool { return k.Label == "subjects" })
+		at := slices.IndexFunc(listed.Keys, func(k hsm.Key) bool { return k.Label == label })
 		if err != nil || at < 0 {
 			p.t.Fatalf("node1 does not list the key: %v", err)
 		}
 
-		p.others[1].Create(public.With(pkcs11.CKA_SUBJECT, string(p.ca.RawSubject)))
-		p.others[1].Create(p.certificate("subjects", "subjects", p.issue(listed.Keys[at])))
+		certificate := p.certificate(label, label, p.issue(listed.Keys[at]))
+		for _, node := range certified {
+			p.others[node].Create(certificate)
+		}
+
+		p.others[1].Create(public.With(pkcs11.CKA_SUBJECT, string(need(pubkey.CertificateNames([]byte(certificate[pkcs11.CKA_VALUE])))(t).Subject)))
 		p.others[1].Create(private)
+		p.report(0)
 		p.report(1)
 		p.synchronize(model.Automatic)
+	}
+
+	p.scene("a certificate brings the subject of the public key object", func() {
+		returning("returned", 1)
+		waitFor(p.t, p.members[0], "returned", "node1", coverage.Present)
+		p.says("returned", coverage.Present, "")
+	})
+
+	p.scene("public key objects with different subjects from the start", func() {
+		returning("subjects", 0, 1)
 		p.says("subjects", coverage.Incomplete, "import the key's certificate again")
 	})
 

@@ -16,7 +16,6 @@ import (
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -68,7 +67,7 @@ func awaitWhole(t *testing.T, members []*Member) {
 }
 
 // split returns a cluster in which node2 and node3 were rolled back. Only node1 knows the key "lost", and the slot "later" with its key. It alone has the
-// record of an export, too, and the certificate of the key "certified".
+// record of an export, too.
 func split(t *testing.T) []*Member {
 	t.Helper()
 	members := newCluster(t, 3)
@@ -77,17 +76,10 @@ func split(t *testing.T) []*Member {
 		t.Fatal(err)
 	}
 
-	certified := need(members[0].Issuing.Create(t.Context(), console, "payments", issuing.NewKey{Label: "certified", Uncertified: true}))(t)
-	waitFor(t, members[0], "certified", "node2", coverage.Present)
-	waitFor(t, members[0], "certified", "node3", coverage.Present)
-	nodetest.Settle(t, members...)
-
 	stopAll(members[1:]...)
 	rollBack := snapshotMachines(t, members[1:]...)
 	reopenAll(t, members[1:])
 	awaitWhole(t, members)
-	order := issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Example Root CA"}}
-	need(members[0].Issuing.Certify(t.Context(), console, "payments", certified.Fingerprint, order))(t)
 	newSlot(t, members[:1], "later", model.Generated)
 	newKey(t, members[0], "later", ecKey("in-later"))
 	newKey(t, members[0], "payments", ecKey("lost"))
@@ -182,7 +174,7 @@ func TestRejoinMinority(t *testing.T) {
 	if err != nil || s == nil {
 		t.Fatalf("%v, %v", s, err)
 	}
-	if len(s.Keys) != 2 || s.Keys[1].Key.Label != "lost" || len(s.Changes) != 3 || s.Changes[1].Object != "slot/later" || len(s.Others) != 2 {
+	if len(s.Keys) != 2 || s.Keys[1].Key.Label != "lost" || len(s.Changes) != 2 || s.Changes[0].Object != "slot/later" || len(s.Others) != 2 {
 		t.Errorf("only on node1: %+v", s)
 	}
 
@@ -196,11 +188,6 @@ func TestRejoinMinority(t *testing.T) {
 	awaitWhole(t, members)
 	waitFor(t, two, "lost", "node3", coverage.Present)
 	waitFor(t, two, "in-later", "node1", coverage.Present)
-	nodetest.Eventually(t, "all nodes have the certificate, and its subject on the public key", func() bool {
-		fp := need(coverage.FindKey(two.State(), "payments", "certified"))(t)
-		on := func(m *Member) model.Held { return two.State().Keys["payments"][m.Name()].List().Get(fp) }
-		return !slices.ContainsFunc(members, func(m *Member) bool { return on(m).Certificates == 0 || on(m).Stored != on(two).Stored })
-	})
 	wantsNoAlarm(t, members, 1)
 	wantsOneLoss(t, two)
 	if _, err := two.Rejoin(t.Context(), console); !acts.IsRefusal(err) {
