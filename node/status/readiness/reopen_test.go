@@ -116,6 +116,18 @@ func TestCommandsNameTheirNodes(t *testing.T) {
 	wants(t, v, "spare-code", Open, "domains spare ca  # on node1")
 }
 
+func TestNoKeyDomainIsAdvisedOnAnHSMThatCannotKeepOne(t *testing.T) {
+	v := hardened()
+	manual(v)
+	wants(t, v, "key-domain", Open, "domains create ca")
+
+	changeSeats(v, func(s *model.Seat) { s.Family = "yubihsm" })
+	wants(t, v, "key-domain", Open, "cannot keep one", "Move keys to another HSM")
+	if item, _ := ReportOf(v).Find("key-domain"); item.Command != "" {
+		t.Errorf("it advises %q", item.Command)
+	}
+}
+
 func TestRuleComesWithPasskeysIfPossible(t *testing.T) {
 	v := hardened()
 	clear(v.State.Policies)

@@ -11,6 +11,8 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/figures"
 	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/situation"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 func (s *survey) slot() finding {
@@ -93,6 +95,11 @@ func (s *survey) explainDomain(open []fact) Advice {
 		a.Detail = "People or applications know the code of slot " + first.slot + ", which is outside its key domain on " + namesOf(outside) + "."
 		a.Command = s.runOn("keyferry domains join "+text.ShellWord(first.slot), outside)
 		return s.orRequest(a, a.Detail, "domain.join", outside)
+	}
+
+	if unable := situation.UnableToProtect(s.State.Slots[first.slot]); len(unable) > 0 {
+		a.Detail += " On " + words.And(unable) + ", the HSM of slot " + first.slot + " cannot keep one, so accept this item or move the keys."
+		return Advice{Detail: a.Detail, Action: "Move keys to another HSM", Path: "/guides/move-to-another-hsm"}
 	}
 	return a
 }

@@ -1,6 +1,9 @@
 package situation
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/domains"
@@ -41,7 +44,7 @@ func (v *Situation) domainProblems() (list []Problem) {
 	for _, label := range v.State.Labels() {
 		if v.State.Labeled(label).Domain.ID == "" {
 			if codeTakesCAKey(v.State, label) {
-				list = append(list, codeTakesCAKeys.problem("", label).withLink(paths.Domain(label), "Create key domain"))
+				list = append(list, knownCodeProblem(label, v.State.Slots[label]))
 			}
 			continue
 		}
@@ -69,6 +72,25 @@ func (v *Situation) domainProblems() (list []Problem) {
 	}
 
 	return list
+}
+
+// knownCodeProblem offers a key domain, unless the slot has a token on which that is known to fail.
+func knownCodeProblem(label string, slot model.Slot) Problem {
+	p := codeTakesCAKeys.problem("", label)
+	unable := UnableToProtect(slot)
+	if len(unable) == 0 {
+		return p.withLink(paths.Domain(label), "Create key domain")
+	}
+
+	return p.withLink(paths.Slot(label), "Show slot").
+		withRemedy("On " + words.And(unable) + ", the HSM can neither keep a key domain nor make existing keys non-extractable. " +
+			"Give the code to few people, and let programs use the keys as clients, which do not get it. Or move the keys to another kind of HSM.")
+}
+
+// UnableToProtect returns the nodes whose tokens are known to have no way to protect extractable keys from those who have the code, in
+// order. The kinds of HSMs that cannot seal keys cannot keep a key domain either.
+func UnableToProtect(slot model.Slot) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool { return !slot.Seats[node].CannotSeal() })
 }
 
 // codeTakesCAKey reports whether a slot without a key domain has an extractable CA key in a token whose code a person or program knows.

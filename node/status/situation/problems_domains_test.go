@@ -1,6 +1,7 @@
 package situation
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/model"
@@ -24,6 +25,27 @@ func TestKnownCodeTakesCAKey(t *testing.T) {
 		v.State.Keys["ca"]["node1"] = model.Inventory{}.WithKeys(map[string]model.Held{"ab": c.key})
 
 		if list := v.domainProblems(); len(list) != c.alerts {
+			t.Errorf("%s: %+v", name, list)
+		}
+	}
+}
+
+func TestKeyDomainIsOfferedOnlyWhereItCanWork(t *testing.T) {
+	for name, c := range map[string]struct {
+		second       model.Seat
+		action, says string
+	}{
+		"any HSM":   {model.Seat{}, "Create key domain", "keyferry domains create"},
+		"a YubiHSM": {model.Seat{Wrapping: model.Wrapping{Family: "yubihsm"}}, "Show slot", "On node2, the HSM can neither"},
+		"NSS":       {model.Seat{NoSeal: true}, "Show slot", "On node2, the HSM can neither"},
+	} {
+		v := lockedKeyOn("node1")
+		v.State.Backup.Code.Lock = []byte("lock")
+		seated("node1", model.Manual, model.Active, "")(v)
+		v.State.Slots["ca"].Seats["node2"] = c.second
+		v.State.Keys["ca"]["node1"] = model.Inventory{}.WithKeys(map[string]model.Held{"ab": {Fingerprint: "ab", Use: model.UseCA, Extractable: true}})
+
+		if list := v.domainProblems(); len(list) != 1 || list[0].Action != c.action || !strings.Contains(list[0].Remedy, c.says) {
 			t.Errorf("%s: %+v", name, list)
 		}
 	}
