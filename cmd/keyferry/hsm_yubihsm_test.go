@@ -14,6 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/yubihsm"
+	"github.com/keyferry/keyferry/node/status/situation"
 )
 
 // ownedYubiHSM has a wrap key and an HMAC key with the ID 0010, which must survive the test.
@@ -35,6 +36,37 @@ func (n *deviceNode) holdsOnly(pairs int) {
 		}
 		return count[yubihsm.PrivateKey] == pairs+1 && count[yubihsm.WrapKey] == 1 && count[yubihsm.PublicWrapKey]+count[yubihsm.AESKey] == 0
 	})
+}
+
+// alerts returns the node's problems of one kind.
+func (n *deviceNode) alerts(kind string) []situation.Problem {
+	n.t.Helper()
+	return slices.DeleteFunc(n.problems(), func(p situation.Problem) bool { return p.Kind != kind })
+}
+
+// notesStoredCodes checks that the node names exactly these nodes for storing a code, while people enter that of the SoftHSM token.
+func (n *deviceNode) notesStoredCodes(want ...string) {
+	n.t.Helper()
+	var named []string
+	for _, p := range n.alerts("token_weaker") {
+		named = append(named, p.Node)
+	}
+
+	slices.Sort(named)
+	if !slices.Equal(named, want) {
+		n.t.Errorf("%s reports weaker tokens on %v, not on %v", n.name, named, want)
+	}
+}
+
+// notesKnownCode checks that the node says that the code can take the CA key, and offers no repair that a YubiHSM refuses.
+func (n *deviceNode) notesKnownCode() {
+	n.t.Helper()
+	n.until("it says that the code can take the CA key", func() bool { return len(n.alerts("code_takes_ca_keys")) > 0 })
+	for _, p := range n.alerts("code_takes_ca_keys") {
+		if !strings.Contains(p.Remedy, "can neither keep a key domain") {
+			n.t.Errorf("wrong advice on %s: %s", n.name, p.Remedy)
+		}
+	}
 }
 
 // Keys that another program creates on two YubiHSMs and in SoftHSM reach all three, automatically and in files. After the loss of all
@@ -93,7 +125,9 @@ func TestMainJobWithYubiHSMs(t *testing.T) {
 
 	first.must(code, "backup", "drill", file)
 	for _, n := range nodes {
-		n.calm("backups_local", "key_backups_local")
+		n.calm("backups_local", "key_backups_local", "token_weaker", "code_takes_ca_keys")
+		n.notesStoredCodes("node1", "node2")
+		n.notesKnownCode()
 		if n.device != nil {
 			n.holdsOnly(len(keys))
 		}
@@ -111,7 +145,8 @@ func TestMainJobWithYubiHSMs(t *testing.T) {
 	fresh.signs(keys...)
 	certificate(fresh)
 	fresh.holdsOnly(len(keys))
-	fresh.calm("restore_unfinished", "backups_local", "key_backups_local")
+	fresh.calm("restore_unfinished", "backups_local", "key_backups_local", "code_takes_ca_keys")
+	fresh.notesKnownCode()
 }
 
 // cutPower kills the daemon and its workers, which would otherwise finish their writes.
@@ -172,7 +207,8 @@ func TestKilledImportOnYubiHSM(t *testing.T) {
 
 	n.signs(keys...)
 	n.holdsOnly(len(keys))
-	n.calm("no_backups")
+	n.calm("no_backups", "token_weaker")
+	n.notesStoredCodes("node2")
 }
 
 // A node names what is wrong with its device, and continues when that is over.
@@ -210,7 +246,8 @@ func TestYubiHSMComesBack(t *testing.T) {
 	n.covered(len(keys))
 	n.signs(keys...)
 	n.holdsOnly(len(keys))
-	n.calm("no_backups")
+	n.calm("no_backups", "token_weaker")
+	n.notesStoredCodes("node2")
 }
 
 // The probe, the slot's test and the status name the cause why a YubiHSM copies no keys, and no other.
