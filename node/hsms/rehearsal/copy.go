@@ -33,7 +33,11 @@ func (r *rehearsal) copySteps(ctx context.Context, keys []testKey) (received []t
 	}
 
 	r.copyStep(ctx, "Copy keys to "+other.name, first, other, func() ([]testKey, error) { return keys, nil })
-	return r.copyStep(ctx, "Copy keys from "+other.name, other, first, func() ([]testKey, error) { return r.createEachKind(ctx, other) })
+	received = r.copyStep(ctx, "Copy keys from "+other.name, other, first, func() ([]testKey, error) { return r.createEachKind(ctx, other) })
+	if r.second == nil && first.hasWrappingKey() { // such devices copy among themselves, and nobody has asked for SoftHSM
+		r.excuse(2)
+	}
+	return received
 }
 
 func (r *rehearsal) prepareSecond(ctx context.Context, keys []testKey) error {

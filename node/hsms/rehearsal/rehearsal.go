@@ -107,6 +107,9 @@ func (r *rehearsal) steps(ctx context.Context) {
 	keys = append(keys, r.copySteps(ctx, keys)...)
 	r.backupSteps(ctx, keys)
 	r.step(DomainStep, func() (string, error) { return "", r.domain(ctx) })
+	if first.Profile().Family != "" { // no setting gives such a device a key domain
+		r.excuse(1)
+	}
 }
 
 // step runs f and records its result. f returns a note for the case that it succeeds.

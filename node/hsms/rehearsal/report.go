@@ -30,6 +30,8 @@ type Step struct {
 	Why    string `json:"why,omitempty"`
 	Call   string `json:"call,omitempty"` // the PKCS#11 function that has failed
 	Remedy string `json:"remedy,omitempty"`
+
+	Optional bool `json:"optional,omitempty"` // it has failed, but nodes work on this device without it
 }
 
 // NotTried is the answer for a step that did not run to its end, although nothing in it has failed.
@@ -159,6 +161,13 @@ func (r *rehearsal) record(what, note string, err error) {
 	s.Why = r.sentence(s.Why)
 	s.Remedy = r.sentence(s.Remedy)
 	r.Steps = append(r.Steps, s)
+}
+
+// excuse marks those of the last n steps that have failed as optional.
+func (r *Report) excuse(n int) {
+	for i := len(r.Steps) - n; i < len(r.Steps); i++ {
+		r.Steps[i].Optional = r.Steps[i].Answer == hsm.Fails
+	}
 }
 
 // sentence formats a text of the report as a sentence, without the names in r.private.

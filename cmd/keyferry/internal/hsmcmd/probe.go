@@ -88,9 +88,9 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 	return base.AddCheckFlag(c, "a step of --try has failed")
 }
 
-// failedSteps returns a finding if a step of the rehearsal has failed.
+// failedSteps returns a finding if a step of the rehearsal has failed that is not optional.
 func (r ProbeReport) failedSteps(a *base.App, c *cobra.Command) error {
-	failed := slices.DeleteFunc(slices.Clone(r.Steps), func(s rehearsal.Step) bool { return s.Answer != hsm.Fails })
+	failed := slices.DeleteFunc(slices.Clone(r.Steps), func(s rehearsal.Step) bool { return s.Answer != hsm.Fails || s.Optional })
 	if len(failed) == 0 {
 		return nil
 	}
@@ -152,7 +152,12 @@ func (r ProbeReport) table(row func(...any)) {
 		if same := slices.IndexFunc(r.Steps, func(o rehearsal.Step) bool { return o.Result() == result }); same < i && s.Answer != hsm.Works {
 			result = fmt.Sprintf("%s: See step %d.", s.Answer, same+1)
 		}
-		row(fmt.Sprintf("%2d. %s:", i+1, s.What), result)
+
+		what := s.What
+		if s.Optional {
+			what += " (optional)"
+		}
+		row(fmt.Sprintf("%2d. %s:", i+1, what), result)
 	}
 }
 
