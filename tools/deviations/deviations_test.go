@@ -48,6 +48,12 @@ var known = map[string]bool{
 	// The reference path receives keys there. A node could not tell its transport key from others, and says so.
 	"invents-id C_GenerateKeyPair; missing C_SetAttributeValue": false,
 
+	// The refusal of a confined package key hid that keys would arrive readable.
+	"ignores-changes; forces C_UnwrapKey/3 103=0": false,
+
+	// A wrong private key was removed before the public key that the module had added, which nothing found after a kill.
+	"ignores-changes; ignores C_UnwrapKey 102; adds-public apart; kill-import 866": false,
+
 	// The self-test said yes, and keys did not arrive, or with other names or two public keys.
 	"session-handles": false,
 	"invents-id C_UnwrapKey/3; swaps C_UnwrapKey/3 104 105; adds-public; first-bytes; kill-self-test 500": true,

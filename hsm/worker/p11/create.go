@@ -157,7 +157,7 @@ func (l *Library) Create(s pkcs11.SessionHandle, c Creation) ([]CreatedObject, e
 		}
 
 		// The next variant is tried after a refused template, or after a wrong object that could be removed.
-		left := l.RemoveAll(s, made)
+		left := l.removeWrong(s, c, made)
 		callFailed := made == nil && !RefusesTemplate(err)
 		if left != nil || callFailed {
 			l.Journal.End(e, left == nil && IsPermanent(err)) // a call can fail after it has created the object
@@ -167,6 +167,21 @@ func (l *Library) Create(s pkcs11.SessionHandle, c Creation) ([]CreatedObject, e
 
 	l.Journal.End(e, true)
 	return nil, failed
+}
+
+// removeWrong destroys the objects of a creation that has failed. A public key that the module has added to an unwrapped key goes
+// first: after a crash, the journal finds it only beside its private key.
+func (l *Library) removeWrong(s pkcs11.SessionHandle, c Creation, made []CreatedObject) error {
+	if c.call != CallUnwrap || c.temporary || len(made) < 2 || l.Profile.Family != "" { // in a family, both halves are one key of the device
+		return l.RemoveAll(s, made)
+	}
+
+	// Without their names, nothing would show that a handle is used again.
+	named := made[0].Names != nil && made[1].Names != nil
+	if named && l.Remove(s, made[1]) == nil {
+		return l.Remove(s, made[0])
+	}
+	return l.RemoveAll(s, made) // some modules destroy a public key only with its private key
 }
 
 // needsJournal reports whether a crash during a creation could leave an object that the next worker must remove.

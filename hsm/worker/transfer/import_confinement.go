@@ -6,6 +6,9 @@
 package transfer
 
 import (
+	"errors"
+
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/miekg/pkcs11"
@@ -74,14 +77,31 @@ func retryUnconfined(w *tokens.Worker, tr *Transfer, refusal error, unwrap func(
 
 	// Reopening can switch the import to CKM_RSA_AES_KEY_WRAP, which has no separate package key.
 	err := reopen(true)
-	if err == nil && !tr.InOneStep && unwrap() == nil {
-		w.Lib.NoteOmitted(tr.Session, p11.CallUnwrap, pkcs11.CKA_UNWRAP_TEMPLATE)
-		return nil
+	if err == nil && !tr.InOneStep {
+		if err = unwrap(); err == nil {
+			w.Lib.NoteOmitted(tr.Session, p11.CallUnwrap, pkcs11.CKA_UNWRAP_TEMPLATE)
+			return nil
+		}
+		refusal = withAttributeOf(err, refusal)
 	}
+
 	if err := reopen(false); err != nil {
 		return err
 	}
 	return refusal
+}
+
+// withAttributeOf adds to a refusal the attribute that the attempt without confinement has found wrong. A confined package key
+// refuses a key that would lack CKA_SENSITIVE, but does not say why.
+func withAttributeOf(unconfined, refusal error) error {
+	cause, is := errors.AsType[*hsm.Error](unconfined)
+	e := *p11.Failure("", refusal).(*hsm.Error)
+	if !is || cause.Attribute == "" || e.Attribute != "" {
+		return refusal
+	}
+
+	e.Attribute = cause.Attribute
+	return &e
 }
 
 // dropPackageKey destroys the package key of an import. The caller holds Worker.Lock for writing.
