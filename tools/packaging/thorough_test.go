@@ -3,10 +3,10 @@ package main
 import (
 	"crypto/sha256"
 	"encoding/json"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -68,16 +68,24 @@ func TestDemoFromThePackage(t *testing.T) {
 	// An upgrade replaces the file of a daemon that keeps running. Its workers must not come from the new file.
 	run(t, ".", "cp", "/bin/false", path+".new")
 	must(t, os.Rename(path+".new", path))
-	workers := func() string { // a thread may end while they are listed
-		return run(t, ".", "sh", "-c", fmt.Sprintf("cat /proc/%d/task/*/children 2>/dev/null || true", node.PID))
+	workers := func() []string { // the daemon has other children too, and a thread may end while they are listed
+		const list = `for pid in $(cat /proc/$0/task/*/children 2>/dev/null); do if grep -qs hsm-worker /proc/$pid/cmdline; then echo $pid; fi; done`
+		return strings.Fields(run(t, ".", "sh", "-c", list, strconv.Itoa(node.PID)))
 	}
 
 	before := workers()
-	pid, err := strconv.Atoi(before)
-	must(t, err)
-	must(t, syscall.Kill(pid, syscall.SIGKILL))
+	if len(before) == 0 {
+		t.Fatal("the daemon has no worker")
+	}
+	for _, worker := range before {
+		pid, err := strconv.Atoi(worker)
+		must(t, err)
+		must(t, syscall.Kill(pid, syscall.SIGKILL))
+	}
+
+	isNew := func(worker string) bool { return !slices.Contains(before, worker) }
 	if !await.Within(2*time.Minute, func() bool {
-		if now := workers(); now == "" || now == before {
+		if !slices.ContainsFunc(workers(), isNew) {
 			return false
 		}
 		out, err = keyferry("slots", "check-code", "demo-auto")
