@@ -85,8 +85,8 @@ var promises = map[string]string{
 	"widen access without the approvals of the policies that cover it": search +
 		" cluster/fsm/TestNoWayAroundPolicies cluster/fsm/TestCompareMissesNothing " +
 		"cluster/fsm/TestForceUnderPolicies node/TestRenameForSigningClient",
-	"keep a right beyond its end, by an invitation, enrollment code, open export or waiting request": "cluster/fsm/TestHandoutsEndWithTheirRight " +
-		"cluster/fsm/TestEndedHandoutsAreRecordedAndStayEnded",
+	"go on using an invitation, enrollment code, open export or waiting request " +
+		"after losing the right to create it": "cluster/fsm/TestHandoutsEndWithTheirRight cluster/fsm/TestEndedHandoutsAreRecordedAndStayEnded",
 	"get a key out of a rehearsal through Keyferry": "cluster/fsm/TestRehearsalRefusesWhatIsNoPartOfARestore node/TestRehearsal",
 	"use a removed node's invitation, approvals or shares, for that node or its successor": "cluster/fsm/TestRemovedNodeNeedsAnotherInvitation " +
 		"cluster/fsm/TestRequestsEndWithTheNodesTheyName cluster/fsm/TestNamesakeGetsNoShares",
@@ -107,7 +107,7 @@ var promises = map[string]string{
 	"run scripts of its choice in a page that another node shows for it, " +
 		"or have that page send forms elsewhere": "node/members/forward/TestConfine webconf/TestOneLogin",
 
-	"have a useless escrow copy count, if another node has the master escrow key": "cluster/fsm/TestVerifiedCopies " +
+	"pass off a useless copy in escrow as verified, if another node has the master escrow key": "cluster/fsm/TestVerifiedCopies " +
 		"cluster/fsm/TestCopyNeedsItsAct node/TestUselessCopies",
 
 	"get a certificate in another node's name, or for any web site, without the owner key": "node/TestCertifyNobodyTwice identity/TestHosts",
