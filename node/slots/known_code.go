@@ -119,7 +119,7 @@ func CodeIsKnown(s *state.State, label, node string) bool {
 	return false
 }
 
-// NewKeyWarning tells whoever has created an extractable key that people or applications can take it. It is empty if they cannot, or if
+// NewKeyWarning tells the creator of an extractable key that people or applications can take it. It is empty if they cannot, or if
 // the key is not for a CA.
 func NewKeyWarning(s *state.State, label, fingerprint string) string {
 	slot := s.Slots[label]
