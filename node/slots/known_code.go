@@ -3,13 +3,11 @@
 package slots
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
-	"github.com/keyferry/keyferry/internal/text"
 )
 
 // SecrecyGuardsCAKeys reports whether a slot allows CA keys that nothing but the secrecy of its generated codes keeps in the HSMs.
@@ -103,38 +101,6 @@ func ExposedByCAPurposes(s *state.State, label string) bool {
 		}
 	}
 	return false
-}
-
-// CodeIsKnown reports whether a person or an application has the code of a token.
-func CodeIsKnown(s *state.State, label, node string) bool {
-	if seat := s.Slots[label].Seats[node]; seat.Mode == model.Manual || seat.Adopted || len(seat.KnownTo.Items()) > 0 {
-		return true
-	}
-
-	for _, app := range s.Apps {
-		if app.Delivery.Delivers() && app.On(node) && slices.Contains(app.Slots, label) {
-			return true
-		}
-	}
-	return false
-}
-
-// NewKeyWarning tells the creator of an extractable key that people or applications can take it. It is empty if they cannot, or if
-// the key is not for a CA.
-func NewKeyWarning(s *state.State, label, fingerprint string) string {
-	slot := s.Slots[label]
-	if s.KeyKind(label, fingerprint) != model.UseCA || keepsKeysFromCode(slot) {
-		return ""
-	}
-
-	for node := range slot.Seats {
-		if CodeIsKnown(s, label, node) && !slot.HasWrappingKey(node) { // a key under a wrapping key also needs the shares of that
-			return fmt.Sprintf("People or applications know the authentication code of slot %s, and can take this CA key with it, "+
-				`without approval or audit entry. Before you create a key that matters, give the slot a key domain ("keyferry domains create %s").`,
-				label, text.ShellWord(label))
-		}
-	}
-	return ""
 }
 
 func takesCAKeys(slot model.Slot) bool {

@@ -1,6 +1,7 @@
 package slots
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/model"
@@ -97,32 +98,39 @@ func TestDomainProtectsOnlyTokensThatHaveJoined(t *testing.T) {
 
 func TestWarningOfANewKey(t *testing.T) {
 	manual := model.Seat{Mode: model.Manual}
+	nss := model.Seat{Mode: model.Manual, NoSeal: true}
 	generated := model.Seat{Mode: model.Generated}
+	const domain = "keyferry domains create ca"
+	const noDomain = "On node2, the HSM can neither keep a key domain"
 	for name, c := range map[string]struct {
 		slot  model.Slot
 		other model.Seat // beside a token with a generated code
 		app   model.App
 		use   string
-		warns bool
+		says  string
 	}{
 		"only the nodes know the codes": {other: generated, use: model.UseCA},
-		"people know a code":            {other: manual, use: model.UseCA, warns: true},
-		"an adopted token":              {other: model.Seat{Mode: model.Generated, Adopted: true}, use: model.UseCA, warns: true},
-		"an application": {other: generated, use: model.UseCA, warns: true,
+		"people know a code":            {other: manual, use: model.UseCA, says: domain},
+		"an adopted token":              {other: model.Seat{Mode: model.Generated, Adopted: true}, use: model.UseCA, says: domain},
+		"an application": {other: generated, use: model.UseCA, says: domain,
 			app: model.App{Slots: []string{"ca"}, Delivery: model.Delivery{Kind: model.DeliverFile}}},
 
 		"no CA key":       {other: manual},
 		"a key domain":    {other: manual, use: model.UseCA, slot: model.Slot{Domain: model.Domain{ID: "domain"}}},
 		"non-extractable": {other: manual, use: model.UseCA, slot: model.Slot{Sync: model.SyncPolicy{Seal: true}}},
-		"a wrapping key": {other: model.Seat{Mode: model.Manual, WrappingKey: "dkek"}, use: model.UseCA,
-			slot: model.Slot{WrappingKeys: []model.WrappingKey{{ID: "dkek"}}}},
+
+		"NSS":       {other: nss, use: model.UseCA, says: noDomain},
+		"a YubiHSM": {other: model.Seat{Mode: model.Manual, Family: "yubihsm"}, use: model.UseCA, says: noDomain},
+
+		"NSS has joined a slot with non-extractable keys": {other: nss, use: model.UseCA, says: noDomain,
+			slot: model.Slot{Sync: model.SyncPolicy{Seal: true}}},
 	} {
 		c.slot.Seats = map[string]model.Seat{"node1": generated, "node2": c.other}
 		keys := model.Inventory{}.WithKeys(map[string]model.Held{"ab": {Fingerprint: "ab", Class: model.PrivateKey, Use: c.use}})
 		s := &state.State{Slots: map[string]model.Slot{"ca": c.slot}, Apps: map[string]model.App{"ejbca": c.app},
 			Keys: map[string]map[string]model.Inventory{"ca": {"node1": keys}}}
 
-		if got := NewKeyWarning(s, "ca", "ab"); (got != "") != c.warns {
+		if got := NewKeyWarning(s, "ca", "ab"); (got == "") != (c.says == "") || !strings.Contains(got, c.says) {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

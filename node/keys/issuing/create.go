@@ -59,7 +59,8 @@ type Created struct {
 
 	NotExtractable bool `json:"not_extractable,omitempty"` // the key was created so that Keyferry can neither copy it nor back it up
 
-	// Warning says why the new key will probably be in no backup of its node. The offer of the slot has it beforehand.
+	// Warning says why the new key will probably be in no backup of its node, which the offer of the slot says beforehand. It also says
+	// if people or applications can take a new CA key with the slot's authentication code.
 	Warning string `json:"warning,omitempty"`
 	// Limit says why PKCS#11 clients cannot use the key as it was meant.
 	Limit string `json:"limit,omitempty"`

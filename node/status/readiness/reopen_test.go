@@ -122,7 +122,7 @@ func TestNoKeyDomainIsAdvisedOnAnHSMThatCannotKeepOne(t *testing.T) {
 	wants(t, v, "key-domain", Open, "domains create ca")
 
 	changeSeats(v, func(s *model.Seat) { s.Family = "yubihsm" })
-	wants(t, v, "key-domain", Open, "cannot keep one", "Move keys to another HSM")
+	wants(t, v, "key-domain", Open, "can neither keep a key domain", "Move keys to another HSM")
 	if item, _ := ReportOf(v).Find("key-domain"); item.Command != "" {
 		t.Errorf("it advises %q", item.Command)
 	}

@@ -11,8 +11,6 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/figures"
 	"github.com/keyferry/keyferry/node/status/paths"
-	"github.com/keyferry/keyferry/node/status/situation"
-	"github.com/keyferry/keyferry/node/status/words"
 )
 
 func (s *survey) slot() finding {
@@ -70,11 +68,8 @@ func (s *survey) keyDomain() finding {
 		}
 
 		applies = true
-		for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
-			inDomain := slot.Domain.ID != "" && !slot.OutsideDomain(node)
-			if !inDomain && !slot.Sync.Seal && slots.CodeIsKnown(s.State, label, node) {
-				facts = append(facts, tokenFact(slot, node, "has a known code and no key domain"))
-			}
+		for _, node := range slots.Unprotected(s.State, label) {
+			facts = append(facts, tokenFact(slot, node, "has a known code and no key domain"))
 		}
 	}
 
@@ -97,9 +92,8 @@ func (s *survey) explainDomain(open []fact) Advice {
 		return s.orRequest(a, a.Detail, "domain.join", outside)
 	}
 
-	if unable := situation.UnableToProtect(s.State.Slots[first.slot]); len(unable) > 0 {
-		a.Detail += " On " + words.And(unable) + ", the HSM of slot " + first.slot + " cannot keep one, so accept this item or move the keys."
-		return Advice{Detail: a.Detail, Action: "Move keys to another HSM", Path: "/guides/move-to-another-hsm"}
+	if advice := slots.AdviceWithoutDomain(s.State.Slots[first.slot]); advice != "" {
+		return Advice{Detail: a.Detail + " " + advice + " If they stay, accept this item.", Action: "Move keys to another HSM", Path: "/guides/move-to-another-hsm"}
 	}
 	return a
 }

@@ -1,9 +1,6 @@
 package situation
 
 import (
-	"maps"
-	"slices"
-
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/domains"
@@ -77,36 +74,20 @@ func (v *Situation) domainProblems() (list []Problem) {
 // knownCodeProblem offers a key domain, unless the slot has a token on which that is known to fail.
 func knownCodeProblem(label string, slot model.Slot) Problem {
 	p := codeTakesCAKeys.problem("", label)
-	unable := UnableToProtect(slot)
-	if len(unable) == 0 {
-		return p.withLink(paths.Domain(label), "Create key domain")
+	if advice := slots.AdviceWithoutDomain(slot); advice != "" {
+		return p.withLink(paths.Slot(label), "Show slot").withRemedy(advice)
 	}
-
-	return p.withLink(paths.Slot(label), "Show slot").
-		withRemedy("On " + words.And(unable) + ", the HSM can neither keep a key domain nor make existing keys non-extractable. " +
-			"Give the code to few people, and let programs use the keys as clients, which do not get it. Or move the keys to another kind of HSM.")
-}
-
-// UnableToProtect returns the nodes whose tokens are known to have no way to protect extractable keys from those who have the code, in
-// order. The kinds of HSMs that cannot seal keys cannot keep a key domain either.
-func UnableToProtect(slot model.Slot) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool { return !slot.Seats[node].CannotSeal() })
+	return p.withLink(paths.Domain(label), "Create key domain")
 }
 
 // codeTakesCAKey reports whether a slot without a key domain has an extractable CA key in a token whose code a person or program knows.
 // Both repairs need a recovery code, whose absence has an alert of its own.
 func codeTakesCAKey(s *state.State, label string) bool {
-	slot := s.Slots[label]
-	if slot.Sync.Seal || len(s.Backup.KeyLock()) == 0 {
+	if len(s.Backup.KeyLock()) == 0 {
 		return false
 	}
 
-	for node, seat := range slot.Seats {
-		known := seat.Mode == model.Manual || seat.Adopted || len(slots.AppsOf(s, label, node)) > 0
-		if !known {
-			continue
-		}
-
+	for _, node := range slots.Unprotected(s, label) {
 		keys := s.Keys[label][node].List()
 		for fp := range keys.Fingerprints() {
 			if use, _ := keys.Use(fp); use == model.UseCA && keys.Get(fp).Extractable {
