@@ -5,15 +5,16 @@ set -eu
 root=$1 packages=$2
 mount -t tmpfs -o mode=755 tmpfs "$root"
 cd "$root"
-mkdir -p usr proc dev etc/opencryptoki run/opencryptoki var/lock/opencryptoki var/log/opencryptoki var/lib/opencryptoki/swtok/TOK_OBJ ".$2" ".$3"
+mkdir -p usr proc dev etc/opencryptoki run/opencryptoki var/lock/opencryptoki var/log/opencryptoki var/lib/opencryptoki/swtok/TOK_OBJ
 mount --bind "$packages/usr" usr
 mount --rbind /proc proc
 mount --rbind /dev dev
 mount -t tmpfs tmpfs dev/shm
-mount --bind "$2" ".$2"
-mount --bind "$3" ".$3"
-mkdir -p ".${root%/*}"
-mount --bind "${root%/*}" ".${root%/*}" # the test's other directories, where the worker has its journal
+# The last has the test's other directories, where the worker has its journal. Each of them may be in /dev/shm.
+for shared in "$2" "$3" "${root%/*}"; do
+	mkdir -p ".$shared"
+	mount --bind "$shared" ".$shared"
+done
 ln -s usr/lib usr/lib64 .
 
 echo 'pkcs11:x:0:root,pkcsslotd' >etc/group
