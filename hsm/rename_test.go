@@ -105,6 +105,26 @@ func TestRenameTakesTheChain(t *testing.T) {
 	}
 }
 
+// A token has a CA's certificate under its own ID, and under that of a key. Adapting the key to the first leaves both as they are.
+func TestAdaptKeepsASecondCopyOfAnIssuer(t *testing.T) {
+	tok := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "twice")
+	key := generate(t, tok, kinds[0], 1)
+	ca := generate(t, tok, kinds[1], 9)
+	issuer := certificate(t, tok, ca)
+	own := hsm.Certificate{ID: key.ID, Label: key.Label, DER: issue(t, tok, key, ca)}
+	second := hsm.Certificate{ID: key.ID, Label: "chain", DER: issuer.DER}
+	if err := tok.StoreCertificates(t.Context(), []hsm.Certificate{own, issuer, second}); err != nil {
+		t.Fatal(err)
+	}
+	before := holds(t, tok)
+
+	like := hsm.Incoming{Key: key, Certificates: []hsm.Certificate{own, issuer}}
+	done := need(tok.Adapt(t.Context(), []hsm.Adaptation{{Key: key, Beside: [][]byte{own.DER, second.DER}, Like: like}}))(t)
+	if got := holds(t, tok); done[0].Err != nil || got != before {
+		t.Errorf("the token had %q, and has %q: %v", before, got, done[0].Err)
+	}
+}
+
 // TestDestroyTakesTheChain stores the certificate of a CA under the ID of one of its two keys.
 func TestDestroyTakesTheChain(t *testing.T) {
 	m := hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir()))
@@ -113,15 +133,20 @@ func TestDestroyTakesTheChain(t *testing.T) {
 	issuer := certificate(t, elsewhere, ca)
 
 	for name, c := range map[string]struct {
-		keys int
-		want string
+		keys  int
+		twice bool // the token also has the certificate under the CA's own ID
+		want  string
 	}{
-		"alone":  {1, ""},
-		"shared": {2, "certificate 01, certificate 02, private 02, public 02"},
+		"alone":  {1, false, ""},
+		"shared": {2, false, "certificate 01, certificate 02, private 02, public 02"},
+		"twice":  {2, true, "certificate 02, certificate 09, private 02, public 02"},
 	} {
 		tok := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), name)
 		var keys []hsm.Key
 		stored := []hsm.Certificate{{ID: []byte{1}, Label: "CA", DER: issuer.DER}}
+		if c.twice {
+			stored = append(stored, issuer)
+		}
 		for i := range c.keys {
 			key := generate(t, tok, kinds[0], byte(1+i))
 			keys = append(keys, key)

@@ -135,6 +135,7 @@ func withNames(like hsm.Incoming, id []byte, label string) hsm.Incoming {
 // under a new ID or label without its certificate. own are its companions; moving are those and the certificates of its chain.
 func adaptNames(w *tokens.Worker, s pkcs11.SessionHandle, view p11.ObjectMap, h pkcs11.ObjectHandle, own, moving []pkcs11.ObjectHandle,
 	a hsm.Adaptation) error {
+	a.Like.Certificates = withoutStoredIssuers(view, moving, a.Like)
 	for _, c := range a.Like.Certificates {
 		if err := adaptCertificate(w, s, view, moving, a.Like.ID, c); err != nil {
 			return err
