@@ -71,6 +71,11 @@ func TestCertificateOfALostKeyStays(t *testing.T) {
 	if made := need(r.members[1].Issuing.Create(t.Context(), console, "zones", issuing.NewKey{Label: string(id)}))(t); made.ID == hex.EncodeToString(id) {
 		t.Error("a new key on node2 has the certificate's ID by default")
 	}
+
+	secret := need(first.Issuing.Create(t.Context(), console, "zones", issuing.NewKey{Label: "data", Type: "aes-256", ID: hex.EncodeToString(id)}))(t)
+	if d := need(first.Keys.Details(t.Context(), "zones", secret.Fingerprint))(t); len(d.Beside) > 0 {
+		t.Errorf("an AES key with that ID has the certificates %+v", d.Beside)
+	}
 }
 
 // A key that is only on node1 keeps its ID from the keys of node2.

@@ -140,6 +140,10 @@ func (k *Keys) onToken(ctx context.Context, slot, print string) (hsm.Key, []hsm.
 		return hsm.Key{}, nil, acts.Refuse("the key is no longer on the token of %s", k.h.Name())
 	}
 
+	if o.Keys[i].Class == hsm.SecretKey { // no program pairs it with a certificate that has its ID
+		return o.Keys[i], nil, nil
+	}
+
 	var certs []hsm.Certificate
 	for _, c := range o.Certificates {
 		if bytes.Equal(c.ID, o.Keys[i].ID) {

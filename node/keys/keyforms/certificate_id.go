@@ -35,12 +35,21 @@ func CheckCertificateID(s *state.State, slot, here string, certificates []hsm.Ce
 		inv := s.Keys[slot][node]
 		for digest, c := range inv.Keyless.Held {
 			if c.ObjectID == reported && !slices.Contains(own, fmt.Sprintf("%.*s", model.CertDigestLength, digest)) && !inv.Removes(digest) {
-				return fmt.Errorf("the certificate %.80q on %s has the ID %x, and programs there would take it for the certificate of this key: "+
-					"choose another ID, or first change the ID of that certificate with your own tools", c.Label, node, id)
+				return takenElsewhere(c.Label, node, id, len(public) > 0)
 			}
 		}
 	}
 	return nil
+}
+
+// takenElsewhere refuses the ID of a certificate on another node. If the key exists already, only that node can tell whether it is its own.
+func takenElsewhere(label, node string, id []byte, keyExists bool) error {
+	ifOwn := ""
+	if keyExists {
+		ifOwn = ". If it is this key's own certificate, do this on " + node
+	}
+	return fmt.Errorf("the certificate %.80q on %s has the ID %x, and programs there would take it for the certificate of this key: "+
+		"choose another ID, or first change the ID of that certificate with your own tools%s", label, node, id, ifOwn)
 }
 
 // recordedCertificates returns the short digests of the certificates that a key pair has or had on any node of a slot.
