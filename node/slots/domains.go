@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
 )
@@ -25,9 +26,15 @@ type Domains interface {
 	Enter(ctx context.Context, caller callers.Caller, slot string, officer []byte, nodes []string) error
 }
 
-// withoutDomain is the choice that PKCS#11 forces on an HSM that cannot keep a key domain.
-const withoutDomain = "Choose another module, or one of two other ways. With --non-extractable, the code cannot take a key once it is copied and " +
-	"backed up, but later nodes get it only from that backup. With --domain=false, keys can always be copied, also by anyone who has the code."
+// withoutDomain returns the choice that PKCS#11 forces on an HSM that cannot keep a key domain.
+func withoutDomain(p hsm.Profile) string {
+	const exposed = "With --domain=false, keys can always be copied, also by anyone who has the code."
+	if p.NoSeal || p.Family != "" {
+		return "Choose another module, or do without a domain. " + exposed
+	}
+	return "Choose another module, or one of two other ways. With --non-extractable, the code cannot take a key once it is copied and " +
+		"backed up, but later nodes get it only from that backup. " + exposed
+}
 
 // planDomain marks the act create if its new token is to be in a key domain, and refuses a domain that the token cannot have. back
 // says that the token is a removed one whose code only the node knows.
@@ -42,7 +49,7 @@ func (s *Slots) planDomain(ctx context.Context, create *commands.BeginAct, mod *
 	switch {
 	case obstacle != "":
 		return acts.Refuse("slot %q was not created, because it cannot have a key domain: %s. %s "+
-			"If you have changed the settings of the HSM, run \"keyferry slots test\" on one of its slots first", n.Label, obstacle, withoutDomain)
+			"If you have changed the settings of the HSM, run \"keyferry slots test\" on one of its slots first", n.Label, obstacle, withoutDomain(mod.Profile()))
 	case n.Serial == "" && !back && (has || n.Domain):
 		create.Domain = true
 		create.Detail += ", in a key domain"
@@ -83,7 +90,8 @@ func (s *Slots) undoWithoutDomain(ctx context.Context, caller callers.Caller, mo
 		return fmt.Errorf("%w. The module cannot keep a domain: %s. Removing the slot again has failed: %v", failure, obstacle, err)
 	}
 	return acts.Refuse("slot %q was not created, because it cannot have a key domain: %s. %s "+
-		"The test needed the token %s, which stays in the HSM without keys", label, obstacle, withoutDomain, left.Serial)
+		"The test needed a token, which stays in the HSM without keys. To use it, add --serial %s",
+		label, obstacle, withoutDomain(mod.Profile()), text.ShellWord(left.Serial))
 }
 
 // newOfficer returns the SO PIN for a new token, and puts its encrypted form into rec, so that the token can join a key domain at any
