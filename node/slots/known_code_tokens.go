@@ -13,17 +13,28 @@ import (
 )
 
 // Unprotected returns the sorted names of the nodes from whose tokens people or applications can take extractable keys: they know the
-// code, the token is in no key domain, and it does not make its keys non-extractable.
+// code, and the token is in no key domain. Making keys non-extractable counts once no CA key waits for that.
 func Unprotected(s *state.State, label string) (nodes []string) {
 	slot := s.Slots[label]
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		inDomain := slot.Domain.ID != "" && !slot.OutsideDomain(node)
-		seals := slot.Sync.Seal && !slot.Seats[node].CannotSeal()
+		seals := slot.Sync.Seal && !slot.Seats[node].CannotSeal() && !HasExtractableCAKey(s, label, node)
 		if !inDomain && !seals && codeIsKnown(s, label, node) {
 			nodes = append(nodes, node)
 		}
 	}
 	return nodes
+}
+
+// HasExtractableCAKey reports whether a node's token has a CA key that can be wrapped.
+func HasExtractableCAKey(s *state.State, label, node string) bool {
+	keys := s.Keys[label][node].List()
+	for fp := range keys.Fingerprints() {
+		if use, _ := keys.Use(fp); use == model.UseCA && keys.Get(fp).Extractable {
+			return true
+		}
+	}
+	return false
 }
 
 func codeIsKnown(s *state.State, label, node string) bool {
@@ -51,8 +62,12 @@ func AdviceWithoutDomain(slot model.Slot) string {
 		"Give the code to few people, and let programs use the keys as clients, which do not get it. Or move the keys to another kind of HSM."
 }
 
+// AdviceWhileSealing is for a slot whose CA keys have yet to become non-extractable.
+const AdviceWhileSealing = "The keys become non-extractable once they are copied and backed up. " +
+	"The slot’s page and keyferry slots sync show what they wait for."
+
 // NewKeyWarning tells the creator of an extractable key that people or applications can take it. It is empty if they cannot, or if
-// the key is not for a CA. A token that has yet to join the slot's key domain has an alert of its own.
+// the key is not for a CA. Alerts report a token that has yet to join the slot's key domain, and a key that has yet to become non-extractable.
 func NewKeyWarning(s *state.State, label, fingerprint string) string {
 	slot := s.Slots[label]
 	if s.KeyKind(label, fingerprint) != model.UseCA || slot.Domain.ID != "" || len(Unprotected(s, label)) == 0 {
@@ -60,6 +75,9 @@ func NewKeyWarning(s *state.State, label, fingerprint string) string {
 	}
 
 	advice := AdviceWithoutDomain(slot)
+	if advice == "" && slot.Sync.Seal {
+		return ""
+	}
 	if advice == "" {
 		advice = fmt.Sprintf(`Before you create a key that matters, give the slot a key domain ("keyferry domains create %s").`, text.ShellWord(label))
 	}

@@ -57,7 +57,7 @@ func (s *survey) hardware() finding {
 	})
 }
 
-// keyDomain is about the slots that have or may get the key of a CA. Making keys non-extractable protects them as well as a domain does.
+// keyDomain is about the slots that have or may get the key of a CA. Non-extractable keys are protected as well as those in a domain.
 func (s *survey) keyDomain() finding {
 	var facts []fact
 	applies := false
@@ -94,6 +94,10 @@ func (s *survey) explainDomain(open []fact) Advice {
 
 	if advice := slots.AdviceWithoutDomain(s.State.Slots[first.slot]); advice != "" {
 		return Advice{Detail: a.Detail + " " + advice + " If they stay, accept this item.", Action: "Move keys to another HSM", Path: "/guides/move-to-another-hsm"}
+	}
+	if s.State.Slots[first.slot].Sync.Seal {
+		return Advice{Detail: a.Detail + " " + slots.AdviceWhileSealing, Action: "Show slot " + first.slot, Path: paths.Slot(first.slot),
+			Command: "keyferry slots sync " + text.ShellWord(first.slot)}
 	}
 	return a
 }

@@ -1,6 +1,8 @@
 package situation
 
 import (
+	"slices"
+
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/domains"
@@ -71,11 +73,14 @@ func (v *Situation) domainProblems() (list []Problem) {
 	return list
 }
 
-// knownCodeProblem offers a key domain, unless the slot has a token on which that is known to fail.
+// knownCodeProblem offers a key domain, unless the slot has a token on which that is known to fail, or makes its keys non-extractable instead.
 func knownCodeProblem(label string, slot model.Slot) Problem {
 	p := codeTakesCAKeys.problem("", label)
 	if advice := slots.AdviceWithoutDomain(slot); advice != "" {
 		return p.withLink(paths.Slot(label), "Show slot").withRemedy(advice)
+	}
+	if slot.Sync.Seal {
+		return p.withLink(paths.Slot(label), "Show slot").withRemedy(slots.AdviceWhileSealing)
 	}
 	return p.withLink(paths.Domain(label), "Create key domain")
 }
@@ -87,13 +92,5 @@ func codeTakesCAKey(s *state.State, label string) bool {
 		return false
 	}
 
-	for _, node := range slots.Unprotected(s, label) {
-		keys := s.Keys[label][node].List()
-		for fp := range keys.Fingerprints() {
-			if use, _ := keys.Use(fp); use == model.UseCA && keys.Get(fp).Extractable {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(slots.Unprotected(s, label), func(node string) bool { return slots.HasExtractableCAKey(s, label, node) })
 }

@@ -50,3 +50,21 @@ func TestKeyDomainIsOfferedOnlyWhereItCanWork(t *testing.T) {
 		}
 	}
 }
+
+func TestAlertStaysUntilKeysAreNonExtractable(t *testing.T) {
+	for extractable, alerts := range map[bool]int{true: 1, false: 0} {
+		v := lockedKeyOn("node1")
+		v.State.Backup.Code.Lock = []byte("lock")
+		seated("node1", model.Manual, model.Active, "")(v)
+		slot := v.State.Slots["ca"]
+		slot.Sync.Seal = true
+		v.State.Slots["ca"] = slot
+		key := model.Held{Fingerprint: "ab", Use: model.UseCA, Extractable: extractable}
+		v.State.Keys["ca"]["node1"] = model.Inventory{}.WithKeys(map[string]model.Held{"ab": key})
+
+		list := v.domainProblems()
+		if len(list) != alerts || (alerts > 0 && !strings.Contains(list[0].Remedy, "what they wait for")) {
+			t.Errorf("extractable=%v: %+v", extractable, list)
+		}
+	}
+}
