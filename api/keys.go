@@ -59,8 +59,7 @@ var GetKeyOffer = declare[issuing.Offer](Spec{
 
 // CreateKey creates a key pair on this node's token. A slow HSM can take minutes, and continues if
 // the caller disconnects. Other nodes get the key as the slot synchronizes keys: use WaitForKeys
-// before you rely on it. The warning in the response also says if people or applications can take a
-// new CA key with the slot's authentication code.
+// before you rely on it.
 var CreateKey = declare[issuing.Created](Spec{
 	Name: "CreateKey", Summary: "Create a key",
 	Method: post, Path: "/slots/:slot/keys", May: model.MayManageKeys, Reach: Network,

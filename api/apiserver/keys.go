@@ -108,7 +108,11 @@ func listKeyTypes(c *call, q api.SlotRef) ([]issuing.KeyType, error) {
 
 func createKey(c *call, q api.CreateKeyRequest) (issuing.Created, error) {
 	c.extendDeadline(httpserve.CreateKeyTimeout)
-	made, err := c.m.Issuing.CreateWith(context.WithoutCancel(c.ctx), c.caller(), q.Slot, q.NewKey, q.OnDevice)
+	return c.warnOfKnownCode(c.m.Issuing.CreateWith(context.WithoutCancel(c.ctx), c.caller(), q.Slot, q.NewKey, q.OnDevice))
+}
+
+// warnOfKnownCode adds to the result of creating or importing a key that the code of its slot can take it.
+func (c *call) warnOfKnownCode(made issuing.Created, err error) (issuing.Created, error) {
 	if err != nil || made.NotExtractable {
 		return made, err
 	}
@@ -123,7 +127,7 @@ func getTransportKey(c *call, q api.SlotRef) (api.GetTransportKeyResponse, error
 }
 
 func importKey(c *call, q api.ImportKeyRequest) (issuing.Created, error) {
-	return c.m.Issuing.Upload(c.ctx, c.caller(), q.Slot, q.UploadedKey)
+	return c.warnOfKnownCode(c.m.Issuing.Upload(c.ctx, c.caller(), q.Slot, q.UploadedKey))
 }
 
 func renameKey(c *call, q api.RenameKeyRequest) (api.KeyChange, error) {

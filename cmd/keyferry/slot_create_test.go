@@ -1,12 +1,15 @@
 package main
 
 import (
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -127,4 +130,11 @@ func TestSlotDefaults(t *testing.T) {
 			t.Errorf("a CA key in slot %s has the warning %q", slot, made.Warning)
 		}
 	}
+
+	file := filepath.Join(t.TempDir(), "key.pem")
+	openssl := exec.Command(hsmtest.Tool(t, "openssl"), "genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", file)
+	if out, err := openssl.CombinedOutput(); err != nil {
+		t.Fatalf("openssl: %v\n%s", err, out)
+	}
+	first.says(nil, "keys import open "+file+" imported --purpose ca", "can take this CA key")
 }
