@@ -196,6 +196,10 @@ func (h tokenKey) store(ctx context.Context, chain []*certs.Certificate) error {
 	}
 
 	for _, c := range chain[1:] { // first, so that no program finds the certificate without them
+		// A program may expect the CA under the names that it has given it.
+		if slices.ContainsFunc(h.objects.Certificates, func(o hsm.Certificate) bool { return bytes.Equal(o.DER, c.Raw) }) {
+			continue
+		}
 		a.Like.Certificates = append(a.Like.Certificates, hsm.Certificate{ID: h.issuerID(c), Label: clipped(c.Subject.CommonName(), maxCommonName), DER: c.Raw})
 	}
 
@@ -224,13 +228,11 @@ func (h tokenKey) store(ctx context.Context, chain []*certs.Certificate) error {
 	return err
 }
 
-// issuerID returns the ID with which an issuer is stored: its key identifier, unless it would then become the certificate of
+// issuerID returns the ID with which a new issuer is stored: its key identifier, unless it would then become the certificate of
 // another key on the token, with none of the checks of an import for that key.
 func (h tokenKey) issuerID(c *certs.Certificate) []byte {
 	id := c.Extensions.KeyID()
-	taken := slices.ContainsFunc(h.objects.Keys, func(k hsm.Key) bool { return bytes.Equal(k.ID, id) })
-	there := slices.ContainsFunc(h.objects.Certificates, func(o hsm.Certificate) bool { return bytes.Equal(o.ID, id) && bytes.Equal(o.DER, c.Raw) })
-	if taken && !there {
+	if slices.ContainsFunc(h.objects.Keys, func(k hsm.Key) bool { return bytes.Equal(k.ID, id) }) {
 		sum := sha256.Sum256(c.Raw)
 		return sum[:20]
 	}

@@ -8,11 +8,14 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -145,5 +148,43 @@ func TestImport(t *testing.T) {
 	}
 	if s := i.status(t, key); s.Chain[0].Serial != "7" {
 		t.Errorf("it has the certificate %s", s.Chain[0].Serial)
+	}
+}
+
+// A program has stored a CA under the ID of the key. It keeps that ID and its label when the key gets a certificate from it.
+func TestImportLeavesStoredIssuers(t *testing.T) {
+	t.Parallel()
+	i, token := newIssuing(t)
+	key := i.made(t, NewKey{Label: "tls", ID: "0c"})
+	der, err := i.Request(t.Context(), nodetest.Console, "CA", key, CertificateSpec{Use: ForTLS, Name: "Server", Hosts: []string{"a.example"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	request, err := x509.ParseCertificateRequest(der)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	root := newCA(t, "Root", nil)
+	template := &x509.Certificate{SerialNumber: identity.SerialNumber(), Subject: request.Subject, NotAfter: time.Now().AddDate(1, 0, 0)}
+	leaf := root.sign(t, template, request.PublicKey)
+	if err := token.StoreCertificates(t.Context(), []hsm.Certificate{{ID: []byte{0x0c}, Label: "my-root", DER: root.cert.Raw}}); err != nil {
+		t.Fatal(err)
+	}
+	if err := i.Import(t.Context(), nodetest.Console, "CA", key, pemOf(leaf, root.cert)); err != nil {
+		t.Fatal(err)
+	}
+
+	objects, err := token.Objects(t.Context(), 0, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for _, c := range objects.Certificates {
+		names = append(names, fmt.Sprintf("%s %x", c.Label, c.ID))
+	}
+	slices.Sort(names)
+	if got := strings.Join(names, ", "); got != "my-root 0c, tls 0c" {
+		t.Errorf("the token has the certificates %s", got)
 	}
 }
