@@ -27,6 +27,7 @@ func TestNewKeyWarning(t *testing.T) {
 	form := []string{"label", "root", "type", "ec-p256"}
 	asked := d.alice.send(newKeyPath, form...)
 	asked.wants(t, http.StatusConflict, "CKR_KEY_NOT_WRAPPABLE from C_WrapKey")
+	asked.has(t, "Review: Create key</h1>")
 	if keys := d.State().Keys["ca"][d.Name()].List().Map(); len(keys) > 0 {
 		t.Fatalf("a key was created before the warning: %v", keys)
 	}

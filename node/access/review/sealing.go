@@ -197,11 +197,15 @@ func (c *comparison) listBroughtSeals(label string) {
 		}
 
 		key := c.After.LastKnown(label, "", k.Fingerprint)
+		unknown := key.Type == "" && c.After.Slots[label].Sync.Seal // the settings may cover its type
+		if unknown && act.Act == "key.import" {                     // listNewKeySeal says it
+			continue
+		}
+
 		key.Fingerprint = k.Fingerprint
 		key.Extractable = true
 		_, ordered := state.SealOrderOf(c.After, label, key)
-		unknown := key.Type == "" && c.After.Slots[label].Sync.Seal && act.Act != "key.import" // the settings may cover its type; see listNewKeySeal
-		restored := act.Act != "key.import" && state.WasSealed(c.After, label, k.Fingerprint)  // no token has it, so its file is a new start
+		restored := act.Act != "key.import" && state.WasSealed(c.After, label, k.Fingerprint) // no token has it, so its file is a new start
 		if ordered || unknown || restored {
 			names = append(names, cmp.Or(k.Label, key.Label, k.ID, k.Fingerprint))
 		}

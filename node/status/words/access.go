@@ -17,12 +17,23 @@ func PolicyWord(act string) string {
 	return ActWord(act)
 }
 
-// RequestWord is PolicyWord for one request or review. A link falls under the policy on temporary passwords, but is not called one.
+// RequestWord is PolicyWord for one request. A link falls under the policy on temporary passwords, but is not called one.
 func RequestWord(act string, byLink bool) string {
 	if byLink {
 		return "Create link for the company login"
 	}
 	return PolicyWord(act)
+}
+
+// ReviewWord is RequestWord for a review. A new key needs approval only for its escrow, but has a review for other reasons too.
+func ReviewWord(act string, byLink bool) string {
+	switch act {
+	case "key.create":
+		return "Create key"
+	case "key.import":
+		return "Import key"
+	}
+	return RequestWord(act, byLink)
 }
 
 // policyWords holds the display names of the actions that need approval by the policies on other actions. Buttons use them, too.

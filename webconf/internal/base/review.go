@@ -105,7 +105,7 @@ func (v ReviewView) Harms() bool {
 func (v ReviewView) Page() Page {
 	title := "Review the consequences"
 	// The audit log's wording says that the action has happened, so the title names the action only if it has another wording.
-	if action := words.RequestWord(v.Action, v.ByLink); action != words.ActWord(v.Action) {
+	if action := words.ReviewWord(v.Action, v.ByLink); action != words.ActWord(v.Action) {
 		title = "Review: " + action
 	}
 	return Page{Name: "review", Title: title, Guide: "command-line#reviews-of-consequences", Data: v}
