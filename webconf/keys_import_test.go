@@ -118,7 +118,7 @@ func TestImportKeyInABrowser(t *testing.T) {
 
 	p.open()
 	p.submit("openssl.p12", keyFilePassword,
-		"www", "", "The key www was imported on node1. The 3 certificates of its chain were imported. Delete the file and its backups.")
+		"www", "", "The key www was imported on node1. The 3 certificates of its chain were imported. Delete the file and its copies once the key is backed up.")
 	signsAs(t, a, "www", files.certificate("www"))
 	onlyWrapped(t, wire.String(), files)
 

@@ -90,7 +90,7 @@ func (s *Slots) undoWithoutDomain(ctx context.Context, caller callers.Caller, mo
 		return fmt.Errorf("%w. The module cannot keep a domain: %s. Removing the slot again has failed: %v", failure, obstacle, err)
 	}
 	return acts.Refuse("slot %q was not created, because it cannot have a key domain: %s. %s "+
-		"The test needed a token, which stays in the HSM without keys. To use it, add --serial %s",
+		"The test needed a token, which stays in the HSM without keys. To use it on this node, add --serial %s",
 		label, obstacle, withoutDomain(mod.Profile()), text.ShellWord(left.Serial))
 }
 

@@ -63,8 +63,8 @@ func AdviceWithoutDomain(slot model.Slot) string {
 }
 
 // AdviceWhileSealing is for a slot whose CA keys have yet to become non-extractable.
-const AdviceWhileSealing = "The keys become non-extractable once they are copied and backed up. " +
-	"The slot’s page and keyferry slots sync show what they wait for."
+const AdviceWhileSealing = "The keys become non-extractable once all nodes and, by default, a backup on another machine have them. " +
+	"The slot’s page shows what they wait for."
 
 // NewKeyWarning tells the creator of an extractable key that people or applications can take it. It is empty if they cannot, or if
 // the key is not for a CA. Alerts report a token that has yet to join the slot's key domain, and a key that has yet to become non-extractable.
@@ -79,7 +79,7 @@ func NewKeyWarning(s *state.State, label, fingerprint string) string {
 		return ""
 	}
 	if advice == "" {
-		advice = fmt.Sprintf(`Before you create a key that matters, give the slot a key domain ("keyferry domains create %s").`, text.ShellWord(label))
+		advice = fmt.Sprintf(`To prevent that, give the slot a key domain ("keyferry domains create %s").`, text.ShellWord(label))
 	}
 	return fmt.Sprintf("People or applications know the authentication code of slot %s, and can take this CA key with it, "+
 		"without approval or audit entry. %s", label, advice)

@@ -191,7 +191,7 @@ func finishKeyImport(c *base.Call, key issuing.Created, note string, certificate
 		left = append(left, "The file also contains other data, such as a secret key, a request or a CRL, which was not imported.")
 	}
 	if len(left) == 0 && others == "0" {
-		note += " Delete the file and its backups."
+		note += " Delete the file and its copies once the key is backed up."
 	}
 	if len(left) > 0 {
 		c.Warn(strings.Join(left, " ") + " Keep the file until you have what you need from it.")
