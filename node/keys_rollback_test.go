@@ -76,6 +76,7 @@ func TestOldCopyRightAfterARename(t *testing.T) {
 				return held["node1"].List().Get(fp).Label == "new" && held["node2"].List().Get(fp).Label == "new"
 			}
 
+			nodetest.Settle(t, r.members...) // node2 may not have applied its own report yet
 			copied := r.copied(t)
 			err := r.members[renamer].Keys.Rename(t.Context(), console, "zones", fp, inventory.NewNames{Label: "new"})
 			if err != nil {
