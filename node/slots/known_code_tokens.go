@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -19,22 +20,50 @@ func Unprotected(s *state.State, label string) (nodes []string) {
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		inDomain := slot.Domain.ID != "" && !slot.OutsideDomain(node)
 		seals := slot.Sync.Seal && !slot.Seats[node].CannotSeal() && !HasExtractableCAKey(s, label, node)
-		if !inDomain && !seals && codeIsKnown(s, label, node) {
+		if !inDomain && !seals && !needsShares(slot, node) && codeIsKnown(s, label, node) {
 			nodes = append(nodes, node)
 		}
 	}
 	return nodes
 }
 
+// needsShares reports whether a token exports keys only under the slot's wrapping key. That holds for a SmartCard-HSM, whose DKEK only
+// an initialization replaces. The code of a YubiHSM may be allowed to load another wrap key.
+func needsShares(slot model.Slot, node string) bool {
+	return slot.Seats[node].Family == hsm.FamilySmartCardHSM && slot.HasWrappingKey(node)
+}
+
 // HasExtractableCAKey reports whether a node's token has a CA key that can be wrapped.
 func HasExtractableCAKey(s *state.State, label, node string) bool {
+	return hasExtractableCAKey(s, label, node, func(model.Held) bool { return true })
+}
+
+func hasExtractableCAKey(s *state.State, label, node string, matches func(model.Held) bool) bool {
 	keys := s.Keys[label][node].List()
 	for fp := range keys.Fingerprints() {
-		if use, _ := keys.Use(fp); use == model.UseCA && keys.Get(fp).Extractable {
+		if use, _ := keys.Use(fp); use != model.UseCA {
+			continue
+		}
+		if key := keys.Get(fp); key.Extractable && matches(key) {
 			return true
 		}
 	}
 	return false
+}
+
+// SealsCAKeys reports whether the settings of a slot make all its CA keys non-extractable. They may cover only some types of keys.
+func SealsCAKeys(s *state.State, label string) bool {
+	sync := s.Slots[label].Sync
+	if !sync.Seal {
+		return false
+	}
+
+	for node := range s.Keys[label] {
+		if hasExtractableCAKey(s, label, node, func(key model.Held) bool { return !sync.Moves(key) }) {
+			return false
+		}
+	}
+	return true
 }
 
 func codeIsKnown(s *state.State, label, node string) bool {
@@ -63,7 +92,7 @@ func AdviceWithoutDomain(slot model.Slot) string {
 }
 
 // AdviceWhileSealing is for a slot whose CA keys have yet to become non-extractable.
-const AdviceWhileSealing = "The keys become non-extractable once all nodes and, by default, a backup on another machine have them. " +
+const AdviceWhileSealing = "The keys become non-extractable once all participating nodes and, by default, a backup on another machine have them. " +
 	"The slot’s page shows what they wait for."
 
 // NewKeyWarning tells the creator of an extractable key that people or applications can take it. It is empty if they cannot, or if
@@ -75,7 +104,7 @@ func NewKeyWarning(s *state.State, label, fingerprint string) string {
 	}
 
 	advice := AdviceWithoutDomain(slot)
-	if advice == "" && slot.Sync.Seal {
+	if advice == "" && slot.Sync.Seal && slot.Sync.Moves(s.LastKnown(label, "", fingerprint)) {
 		return ""
 	}
 	if advice == "" {

@@ -95,7 +95,7 @@ func (s *survey) explainDomain(open []fact) Advice {
 	if advice := slots.AdviceWithoutDomain(s.State.Slots[first.slot]); advice != "" {
 		return Advice{Detail: a.Detail + " " + advice + " If they stay, accept this item.", Action: "Move keys to another HSM", Path: "/guides/move-to-another-hsm"}
 	}
-	if s.State.Slots[first.slot].Sync.Seal {
+	if slots.SealsCAKeys(s.State, first.slot) {
 		return Advice{Detail: a.Detail + " " + slots.AdviceWhileSealing, Action: "Show slot " + first.slot, Path: paths.Slot(first.slot),
 			Command: "keyferry slots sync " + text.ShellWord(first.slot)}
 	}

@@ -3,7 +3,6 @@ package situation
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/domains"
 	"github.com/keyferry/keyferry/node/slots"
@@ -43,7 +42,7 @@ func (v *Situation) domainProblems() (list []Problem) {
 	for _, label := range v.State.Labels() {
 		if v.State.Labeled(label).Domain.ID == "" {
 			if codeTakesCAKey(v.State, label) {
-				list = append(list, knownCodeProblem(label, v.State.Slots[label]))
+				list = append(list, knownCodeProblem(v.State, label))
 			}
 			continue
 		}
@@ -74,12 +73,12 @@ func (v *Situation) domainProblems() (list []Problem) {
 }
 
 // knownCodeProblem offers a key domain, unless the slot has a token on which that is known to fail, or makes its keys non-extractable instead.
-func knownCodeProblem(label string, slot model.Slot) Problem {
+func knownCodeProblem(s *state.State, label string) Problem {
 	p := codeTakesCAKeys.problem("", label)
-	if advice := slots.AdviceWithoutDomain(slot); advice != "" {
+	if advice := slots.AdviceWithoutDomain(s.Slots[label]); advice != "" {
 		return p.withLink(paths.Slot(label), "Show slot").withRemedy(advice)
 	}
-	if slot.Sync.Seal {
+	if slots.SealsCAKeys(s, label) {
 		return p.withLink(paths.Slot(label), "Show slot").withRemedy(slots.AdviceWhileSealing)
 	}
 	return p.withLink(paths.Domain(label), "Create key domain")
