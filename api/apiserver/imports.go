@@ -38,7 +38,7 @@ func destroyImportKeys(c *call, q api.SlotRef) (api.None, error) {
 
 func importWrappedKey(c *call, q api.ImportWrappedKeyRequest) (issuing.Created, error) {
 	c.extendDeadline(httpserve.CreateKeyTimeout)
-	return c.warnOfKnownCode(c.m.Issuing.UploadWrapped(c.ctx, c.caller(), q.Slot, q.NewKey, q.WrappedKey))
+	return c.m.Issuing.UploadWrapped(c.ctx, c.caller(), q.Slot, q.NewKey, q.WrappedKey)
 }
 
 func checkWrappedKey(c *call, q api.CheckWrappedKeyRequest) (keywrap.Checked, error) {

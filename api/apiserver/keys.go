@@ -19,7 +19,6 @@ import (
 	"github.com/keyferry/keyferry/node/coverage/sealing"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keysync"
-	"github.com/keyferry/keyferry/node/slots"
 )
 
 func keyRoutes() []route {
@@ -108,17 +107,7 @@ func listKeyTypes(c *call, q api.SlotRef) ([]issuing.KeyType, error) {
 
 func createKey(c *call, q api.CreateKeyRequest) (issuing.Created, error) {
 	c.extendDeadline(httpserve.CreateKeyTimeout)
-	return c.warnOfKnownCode(c.m.Issuing.CreateWith(context.WithoutCancel(c.ctx), c.caller(), q.Slot, q.NewKey, q.OnDevice))
-}
-
-// warnOfKnownCode adds to the result of creating or importing a key that the code of its slot can take it.
-func (c *call) warnOfKnownCode(made issuing.Created, err error) (issuing.Created, error) {
-	if err != nil || made.NotExtractable {
-		return made, err
-	}
-
-	made.Warning = strings.TrimSpace(made.Warning + " " + slots.NewKeyWarning(c.m.State(), made.Slot, made.Fingerprint))
-	return made, nil
+	return c.m.Issuing.CreateWith(context.WithoutCancel(c.ctx), c.caller(), q.Slot, q.NewKey, q.OnDevice)
 }
 
 func getTransportKey(c *call, q api.SlotRef) (api.GetTransportKeyResponse, error) {
@@ -127,7 +116,7 @@ func getTransportKey(c *call, q api.SlotRef) (api.GetTransportKeyResponse, error
 }
 
 func importKey(c *call, q api.ImportKeyRequest) (issuing.Created, error) {
-	return c.warnOfKnownCode(c.m.Issuing.Upload(c.ctx, c.caller(), q.Slot, q.UploadedKey))
+	return c.m.Issuing.Upload(c.ctx, c.caller(), q.Slot, q.UploadedKey)
 }
 
 func renameKey(c *call, q api.RenameKeyRequest) (api.KeyChange, error) {

@@ -126,8 +126,8 @@ func TestSlotDefaults(t *testing.T) {
 	has("open", create("open --mode manual --domain=false --node node1"), 1, false, false)
 	for slot, warns := range map[string]bool{"open": true, "plain": false, "known": false} {
 		made := answerOf[issuing.Created](first, "keys", "create", slot, "root")
-		if strings.Contains(made.Warning, "can take this CA key") != warns {
-			t.Errorf("a CA key in slot %s has the warning %q", slot, made.Warning)
+		if strings.Contains(made.Exposure, "can take this CA key") != warns {
+			t.Errorf("a CA key in slot %s has the warning %q", slot, made.Exposure)
 		}
 	}
 

@@ -21,6 +21,7 @@ import (
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
@@ -59,15 +60,21 @@ type Created struct {
 
 	NotExtractable bool `json:"not_extractable,omitempty"` // the key was created so that Keyferry can neither copy it nor back it up
 
-	// Warning says why the new key will probably be in no backup of its node, which the offer of the slot says beforehand. It also says
-	// if people or applications can take a new CA key with the slot's authentication code.
+	// Warning says why the new key will probably be in no backup of its node, which the offer of the slot says beforehand.
 	Warning string `json:"warning,omitempty"`
+	// Exposure says that people or applications can take a new CA key with the slot's authentication code, and what prevents that.
+	Exposure string `json:"exposure,omitempty"`
 	// Limit says why PKCS#11 clients cannot use the key as it was meant.
 	Limit string `json:"limit,omitempty"`
 	// Protection says how an imported key stays protected, if it was non-extractable on the tokens of its slot.
 	Protection string `json:"protection,omitempty"`
 	// ImportKeyEnded says that the import key of a wrapped key was destroyed, because the key is in a key domain.
 	ImportKeyEnded bool `json:"import_key_ended,omitempty"`
+}
+
+// Warnings returns what the creator of a key must be told.
+func (c Created) Warnings() []string {
+	return slices.DeleteFunc([]string{c.Warning, c.Exposure, c.Limit}, func(warning string) bool { return warning == "" })
 }
 
 // Create creates a key pair or a secret key on this node's token. It can be copied to other nodes and into backups, but leaves the token only
@@ -138,6 +145,7 @@ func (i *Issuing) CreateWith(ctx context.Context, caller callers.Caller, slot st
 	}
 	if err == nil && !d.NotExtractable {
 		made.Warning = i.warning(slot, spec.Kind())
+		made.Exposure = slots.NewKeyWarning(i.h.State(), slot, made.Fingerprint)
 	}
 	if err == nil {
 		made.Limit = deriveWarning(spec.Kind(), n.Decrypt)

@@ -19,6 +19,7 @@ import (
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
 	"github.com/keyferry/keyferry/node/coverage/sealing"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
@@ -229,6 +230,9 @@ func (i *Issuing) upload(ctx context.Context, caller callers.Caller, slot string
 
 	if keepsProtection {
 		made.Protection = sealing.ForOriginal(i.h.State(), slot, made.Fingerprint)
+	}
+	if err == nil {
+		made.Exposure = slots.NewKeyWarning(i.h.State(), slot, made.Fingerprint)
 	}
 	return made, err
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/issuing"
-	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -167,11 +166,14 @@ func createKey(c *base.Call) error {
 		return c.ShowAgain(f, newKeyField(err, d), err, showNewKey)
 	}
 
+	for _, warning := range made.Warnings() {
+		c.Warn(warning)
+	}
+
 	note := fmt.Sprintf("The key %s was created on %s.", made.Label, made.Node)
 	if made.NotExtractable {
 		note += " Keyferry can neither copy it nor back it up."
 	} else if made.Warning != "" {
-		c.Warn(made.Warning)
 		WarnOfEscrow(c, made.Fingerprint)
 	} else {
 		awaitCopies(c, slot, made.Fingerprint)
@@ -179,12 +181,6 @@ func createKey(c *base.Call) error {
 		note = strings.TrimSpace(note + " " + newKeySyncNote(c.Member.State(), made))
 	}
 
-	if warning := slots.NewKeyWarning(c.Member.State(), slot, made.Fingerprint); warning != "" && !made.NotExtractable {
-		c.Warn(warning)
-	}
-	if made.Limit != "" {
-		c.Warn(made.Limit)
-	}
 	if n.Uncertified || issuing.IsSecret(n.Type) {
 		return c.Done(paths.Key(slot, made.Fingerprint), note)
 	}

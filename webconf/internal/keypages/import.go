@@ -12,7 +12,6 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keywrap"
-	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -148,10 +147,8 @@ func (i keyImport) run(c *base.Call, f *base.Form, n issuing.NewKey) error {
 	if err != nil {
 		return c.ShowAgain(f, issuing.Field(err), err, i.show)
 	}
-	for _, warning := range []string{made.Limit, made.Warning, slots.NewKeyWarning(c.Member.State(), made.Slot, made.Fingerprint)} {
-		if warning != "" {
-			c.Warn(warning)
-		}
+	for _, warning := range made.Warnings() {
+		c.Warn(warning)
 	}
 
 	note := fmt.Sprintf("The key %s was imported on %s.", made.Label, made.Node)

@@ -77,11 +77,8 @@ func createKey(ctx context.Context, a *base.App, q *api.CreateKeyRequest) error 
 	made, err := base.SendConfirmed(a, map[string]*bool{"not_extractable": &q.NotExtractable}, "--non-extractable", func() (issuing.Created, error) {
 		return api.CreateKey.Call(ctx, a.Client(), *q)
 	})
-	if made.Warning != "" {
-		fmt.Fprintln(a.Err, "Warning: "+base.Printable(made.Warning))
-	}
-	if made.Limit != "" {
-		fmt.Fprintln(a.Err, "Warning: "+base.Printable(made.Limit))
+	for _, warning := range made.Warnings() {
+		fmt.Fprintln(a.Err, "Warning: "+base.Printable(warning))
 	}
 	if err == nil && q.NewKey.Escrow {
 		a.WarnOfEscrow(ctx, q.Slot, made.Fingerprint)

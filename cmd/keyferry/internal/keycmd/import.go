@@ -224,10 +224,8 @@ func importKey(ctx context.Context, a *base.App, slot string, n issuing.NewKey, 
 	if made.ImportKeyEnded {
 		fmt.Fprintln(a.Out, keywrap.EndedWords)
 	}
-	for _, warning := range []string{made.Limit, made.Warning} {
-		if warning != "" {
-			fmt.Fprintln(a.Err, "Warning: "+base.Printable(warning))
-		}
+	for _, warning := range made.Warnings() {
+		fmt.Fprintln(a.Err, "Warning: "+base.Printable(warning))
 	}
 	if n.Escrow {
 		a.WarnOfEscrow(ctx, slot, made.Fingerprint)
