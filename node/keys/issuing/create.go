@@ -20,8 +20,8 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
+	"github.com/keyferry/keyferry/node/coverage/exposure"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
-	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
@@ -145,7 +145,7 @@ func (i *Issuing) CreateWith(ctx context.Context, caller callers.Caller, slot st
 	}
 	if err == nil && !d.NotExtractable {
 		made.Warning = i.warning(slot, spec.Kind())
-		made.Exposure = slots.NewKeyWarning(i.h.State(), slot, made.Fingerprint)
+		made.Exposure = exposure.NewKeyWarning(i.h.State(), slot, made.Fingerprint)
 	}
 	if err == nil {
 		made.Limit = deriveWarning(spec.Kind(), n.Decrypt)

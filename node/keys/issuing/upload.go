@@ -18,8 +18,8 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
+	"github.com/keyferry/keyferry/node/coverage/exposure"
 	"github.com/keyferry/keyferry/node/coverage/sealing"
-	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
@@ -232,7 +232,7 @@ func (i *Issuing) upload(ctx context.Context, caller callers.Caller, slot string
 		made.Protection = sealing.ForOriginal(i.h.State(), slot, made.Fingerprint)
 	}
 	if err == nil {
-		made.Exposure = slots.NewKeyWarning(i.h.State(), slot, made.Fingerprint)
+		made.Exposure = exposure.NewKeyWarning(i.h.State(), slot, made.Fingerprint)
 	}
 	return made, err
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups"
-	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/node/coverage/exposure"
 	"github.com/keyferry/keyferry/node/status/figures"
 	"github.com/keyferry/keyferry/node/status/paths"
 )
@@ -68,7 +68,7 @@ func (s *survey) keyDomain() finding {
 		}
 
 		applies = true
-		for _, node := range slots.Unprotected(s.State, label) {
+		for _, node := range exposure.Unprotected(s.State, label) {
 			facts = append(facts, tokenFact(slot, node, "has a known code and no key domain"))
 		}
 	}
@@ -92,11 +92,11 @@ func (s *survey) explainDomain(open []fact) Advice {
 		return s.orRequest(a, a.Detail, "domain.join", outside)
 	}
 
-	if advice := slots.AdviceWithoutDomain(s.State.Slots[first.slot]); advice != "" {
+	if advice := exposure.AdviceWithoutDomain(s.State.Slots[first.slot]); advice != "" {
 		return Advice{Detail: a.Detail + " " + advice + " If they stay, accept this item.", Action: "Move keys to another HSM", Path: "/guides/move-to-another-hsm"}
 	}
-	if slots.SealsCAKeys(s.State, first.slot) {
-		return Advice{Detail: a.Detail + " " + slots.AdviceWhileSealing, Action: "Show slot " + first.slot, Path: paths.Slot(first.slot),
+	if exposure.SealsCAKeys(s.State, first.slot) {
+		return Advice{Detail: a.Detail + " " + exposure.AdviceWhileSealing, Action: "Show slot " + first.slot, Path: paths.Slot(first.slot),
 			Command: "keyferry slots sync " + text.ShellWord(first.slot)}
 	}
 	return a

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/node/coverage/exposure"
 	"github.com/keyferry/keyferry/node/domains"
-	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
 )
@@ -75,11 +75,11 @@ func (v *Situation) domainProblems() (list []Problem) {
 // knownCodeProblem offers a key domain, unless the slot has a token on which that is known to fail, or makes its keys non-extractable instead.
 func knownCodeProblem(s *state.State, label string) Problem {
 	p := codeTakesCAKeys.problem("", label)
-	if advice := slots.AdviceWithoutDomain(s.Slots[label]); advice != "" {
+	if advice := exposure.AdviceWithoutDomain(s.Slots[label]); advice != "" {
 		return p.withLink(paths.Slot(label), "Show slot").withRemedy(advice)
 	}
-	if slots.SealsCAKeys(s, label) {
-		return p.withLink(paths.Slot(label), "Show slot").withRemedy(slots.AdviceWhileSealing)
+	if exposure.SealsCAKeys(s, label) {
+		return p.withLink(paths.Slot(label), "Show slot").withRemedy(exposure.AdviceWhileSealing)
 	}
 	return p.withLink(paths.Domain(label), "Create key domain")
 }
@@ -91,5 +91,5 @@ func codeTakesCAKey(s *state.State, label string) bool {
 		return false
 	}
 
-	return slices.ContainsFunc(slots.Unprotected(s, label), func(node string) bool { return slots.HasExtractableCAKey(s, label, node) })
+	return slices.ContainsFunc(exposure.Unprotected(s, label), func(node string) bool { return exposure.HasExtractableCAKey(s, label, node) })
 }

@@ -1,6 +1,6 @@
-// This file says from which tokens a known code can take keys now, and what helps. Alerts, the readiness and new keys share that.
-
-package slots
+// Package exposure says from which tokens a known authentication code can take keys now, and what helps. Alerts, the readiness and
+// new keys share that.
+package exposure
 
 import (
 	"fmt"
