@@ -51,9 +51,14 @@ func newTurnGate(t *testing.T, nodes []*appliance) *turnGate {
 				return r.Handle(c)
 			}
 		}
-		a.web.console.ServeForwarded(routes)
+		a.answerForwarded(routes)
 	}
 	return g
+}
+
+// answerForwarded replaces the handlers of the requests that other nodes forward. It is safe while the node serves pages.
+func (a *appliance) answerForwarded(routes []base.Route) {
+	a.Node().ServeForwarded(a.web.console.ForwardedRouter(routes))
 }
 
 func (g *turnGate) hold(node string) (reached func() bool, release func()) {

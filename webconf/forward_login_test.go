@@ -451,8 +451,8 @@ func (o oneLogin) permissions(t *testing.T) {
 		routes[i].Handle = func(c *base.Call) error { return c.SeeOther("/reached") }
 	}
 
-	o.two.web.console.ServeForwarded(routes)
-	defer o.two.web.console.ServeForwarded(consoleRoutes())
+	o.two.answerForwarded(routes)
+	defer o.two.answerForwarded(consoleRoutes())
 	table := readTable(t, "permissions.txt")
 	for column, c := range roleColumns {
 		o.apply(t, &commands.PutAccount{Name: c.name, Roles: c.roles, Hash: weakHash(), New: true})
@@ -471,7 +471,7 @@ func (o oneLogin) permissions(t *testing.T) {
 
 // hostileNode lets a stand-in answer for node2, as root could have it.
 func (o oneLogin) hostileNode(t *testing.T) {
-	defer o.two.web.console.ServeForwarded(consoleRoutes())
+	defer o.two.answerForwarded(consoleRoutes())
 	o.two.Node().ServeForwarded(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		const markup = `<script>hostile()</script><form method="post" action="/people/alice/remove"><button formaction="/policies" onclick="hostile()">Go</button></form>`
 		answer := &forward.Received(r).Answer

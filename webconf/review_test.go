@@ -92,7 +92,7 @@ func TestLossOnAnotherNode(t *testing.T) {
 		return c.Done("/slots", "It is isolated.")
 	}
 
-	nodes[1].web.console.ServeForwarded([]base.Route{base.Post("/slots/:label/try", model.MayView, isolate).Selectable("Isolate slot")})
+	nodes[1].answerForwarded([]base.Route{base.Post("/slots/:label/try", model.MayView, isolate).Selectable("Isolate slot")})
 	field := regexp.MustCompile(`type="(?:hidden|checkbox)" name="(review_id|accept_loss)" value="(.*?)"`)
 	for to, fields := range map[string][]string{"/on/node2" + path: nil, path: selecting("try", "/slots/CA", "node1 node2")} {
 		asked := b.post(to, append(fields, "code", testCode)...)

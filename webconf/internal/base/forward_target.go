@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/members/forward"
+	"github.com/labstack/echo/v4"
 )
 
 // The receiving end of a forwarded request. A user who is logged in on one node can use the pages of another under /on/NODE/. Such a request
@@ -24,12 +25,21 @@ func (s *Console) RouteOf(method, path string) Route {
 	return s.Routes[method+" "+ec.Path()]
 }
 
-// ServeForwarded lets other nodes forward requests to those of the routes that are forwardable.
+// ServeForwarded lets other nodes forward requests to those of the routes that are forwardable. Call it once, before any request.
 func (s *Console) ServeForwarded(routes []Route) {
-	routes = slices.Clone(routes)
 	s.Routes = map[string]Route{}
-	for i, r := range routes {
+	for _, r := range routes {
 		s.Routes[r.Key()] = r
+	}
+
+	s.forwarded = s.ForwardedRouter(routes)
+	s.Node.ServeForwarded(s.forwarded)
+}
+
+// ForwardedRouter returns the handler for requests that other nodes forward.
+func (s *Console) ForwardedRouter(routes []Route) *echo.Echo {
+	routes = slices.Clone(routes)
+	for i, r := range routes {
 		routes[i].Handle = func(c *Call) error {
 			if !r.Forwards() {
 				return httperr.New(http.StatusForbidden, api.Denied, "node %s does not offer this through another node", c.Member.Name())
@@ -43,8 +53,7 @@ func (s *Console) ServeForwarded(routes []Route) {
 		}
 	}
 
-	s.forwarded = s.Router(routes, (*Call).checkForwardedLogin, ErrorPage)
-	s.Node.ServeForwarded(s.forwarded)
+	return s.Router(routes, (*Call).checkForwardedLogin, ErrorPage)
 }
 
 // checkForwardedLogin checks the login for which another node vouches.
