@@ -184,6 +184,7 @@ func (p *Provider) unlessHanging(next http.Handler) http.Handler {
 		case <-r.Context().Done():
 		case <-p.closed:
 		}
+		panic(http.ErrAbortHandler) // returning would send an empty answer, which a client that is giving up can still read
 	})
 }
 
