@@ -186,6 +186,7 @@ func TestDescription(t *testing.T) {
 		{"random", deployment.testRandom},
 		{"killed, and two at once", deployment.testInterrupted},
 		{"keys", deployment.testKeys},
+		{"warnings", deployment.testWarnings},
 		{"errors in a file", deployment.testErrors},
 		{"prune", deployment.testPrune},
 		{"isolated slots", deployment.testIsolation},
@@ -279,6 +280,16 @@ func (p deployment) testKeys() {
 	// A CA's key waits for the key domain that its slot lacks.
 	p.leaves(p.report("apply", "[slots.web]\nfor = 'online-ca'\nallow = ['new-other', 'other']\nkeys.ca = {}\n"),
 		`needs_person: change slot "web"`, `later: create key "ca" in slot "web"`)
+}
+
+func (p deployment) testWarnings() {
+	const code = "a code that people know\n"
+	p.must(code+code, "slots", "create", "known", "--mode", "manual", "--domain=false")
+
+	r := p.report("apply", "[slots.known]\nkeys.ca = { purpose = 'ca' }\n")
+	if len(r.Changes) != 1 || !strings.Contains(strings.Join(r.Changes[0].Warnings, " "), "can take this CA key") {
+		p.t.Errorf("apply does not warn of the known code: %+v", r.Changes)
+	}
 }
 
 // lossOf returns the ID of the loss that a command would cause.

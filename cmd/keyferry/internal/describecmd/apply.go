@@ -173,13 +173,14 @@ func (r *run) failedBeforeAChange(s plan.Step) bool {
 // try makes a step. It returns an error only if the whole run must end.
 func (r *run) try(ctx context.Context, s plan.Step) error {
 	change := changeOf(s)
-	err := s.Call(ctx, r.app.Node.Reviewing(r.reviewer(&change)).Accepting(r.app.Loss, nil))
+	warnings, err := s.Call(ctx, r.app.Node.Reviewing(r.reviewer(&change)).Accepting(r.app.Loss, nil))
 	r.attempts[s.ID()] = attempt{err: err, first: cmp.Or(r.attempts[s.ID()].first, time.Now()), after: len(r.made)}
 
 	switch code := api.CodeOf(err); {
 	case err == nil:
 		change.State = stateDone
 		change.Then = s.Then
+		change.Warnings = warnings
 		r.made = append(r.made, change)
 		r.printChange(change)
 	case r.declined != nil:

@@ -34,6 +34,7 @@ type Change struct {
 	Then      string                   `json:"then,omitempty"`      // with which a person gets its secret, once it is made
 	Collector string                   `json:"collector,omitempty"` // who collects that secret in WebConf instead, after the request of an API token
 	Remark    string                   `json:"remark,omitempty"`    // what else a person should know
+	Warnings  []string                 `json:"warnings,omitempty"`  // of the node, about the result
 	Review    *review.Review           `json:"review,omitempty"`
 }
 
@@ -186,6 +187,9 @@ func (c Change) details() (lines []string) {
 	}
 	if c.Remark != "" {
 		lines = append(lines, c.Remark)
+	}
+	for _, warning := range c.Warnings {
+		lines = append(lines, "Warning: "+warning)
 	}
 	return lines
 }

@@ -31,7 +31,7 @@ func (r *run) preview(ctx context.Context) Report {
 
 // foresee adds the result of a step's dry run to its change.
 func (r *run) foresee(ctx context.Context, s plan.Step, change *Change) {
-	err := s.Call(ctx, r.app.Node.Reviewing(func(o *api.Operation, dryRun api.DryRun, _ bool) (api.Consent, error) {
+	_, err := s.Call(ctx, r.app.Node.Reviewing(func(o *api.Operation, dryRun api.DryRun, _ bool) (api.Consent, error) {
 		if !o.IsRisky() {
 			return api.Consent{}, errOnlyReviewed
 		}

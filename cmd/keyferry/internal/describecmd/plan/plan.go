@@ -57,7 +57,7 @@ type Step struct {
 	Object      string // such as `client "build"`
 	Differences []description.Difference
 
-	Call      func(context.Context, *api.Client) error
+	Call      Call
 	Request   Request // identifies the request for approval that Call may make
 	Then      string  // the command with which a person completes the step, if it has a secret
 	Collector string  // instead of Then: the account that collects the secret in WebConf
@@ -214,14 +214,24 @@ func inOrder[T any](table map[string]T) iter.Seq2[string, T] {
 	}
 }
 
-// calling returns the Call of a step. It drops the response, which can have a secret.
-func calling[Q, A any](op api.Op[Q, A], q Q) func(context.Context, *api.Client) error {
-	return func(ctx context.Context, c *api.Client) error {
+// A Call makes a step, and returns the node's warnings about the result.
+type Call func(context.Context, *api.Client) (warnings []string, err error)
+
+// calling returns the Call of a step. It drops the rest of the response, which can have a secret.
+func calling[Q, A any](op api.Op[Q, A], q Q) Call {
+	return func(ctx context.Context, c *api.Client) ([]string, error) {
 		response, err := op.Call(ctx, c, q)
-		if r, ok := any(response).(api.Approvable); ok && err == nil && r.PendingApproval() != "" {
-			return &api.Error{Code: api.NeedsApproval, Message: "it waits for approval", Approval: r.PendingApproval()}
+		if err != nil {
+			return nil, err
 		}
-		return err
+
+		if r, ok := any(response).(api.Approvable); ok && r.PendingApproval() != "" {
+			return nil, &api.Error{Code: api.NeedsApproval, Message: "it waits for approval", Approval: r.PendingApproval()}
+		}
+		if r, ok := any(response).(interface{ Warnings() []string }); ok {
+			return r.Warnings(), nil
+		}
+		return nil, nil
 	}
 }
 

@@ -169,12 +169,12 @@ func (p *planner) planTokens(slot model.Slot, want description.Slot) {
 	}
 }
 
-func (p *planner) newToken(label, node string) func(context.Context, *api.Client) error {
+func (p *planner) newToken(label, node string) Call {
 	call := calling(api.CreateSlot, slots.Request{NewSlot: slots.NewSlot{Label: label, Mode: model.Generated}, OnlyHere: true})
 	if node == p.cluster.Slots.Node {
 		return call
 	}
-	return func(ctx context.Context, c *api.Client) error { return call(ctx, c.On(node)) }
+	return func(ctx context.Context, c *api.Client) ([]string, error) { return call(ctx, c.On(node)) }
 }
 
 // planProtection lists the changes of a slot's mode and key domain, which need its codes.
