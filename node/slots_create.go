@@ -161,7 +161,7 @@ const domainTime = 2 * time.Minute
 
 // checkFurtherToken refuses to extend a slot that lacks the key domain of the request's preset.
 func checkFurtherToken(slot model.Slot, r slots.Request, now time.Time) error {
-	if len(slot.Seats) == 0 || slot.Domain.ID != "" || slot.Sync.Seal || !r.PresetWantsDomain() {
+	if len(slot.Seats) == 0 || slot.Domain.ID != "" || slot.Sync.SealsKeyPairs() || !r.PresetWantsDomain() {
 		return nil
 	}
 

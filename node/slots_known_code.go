@@ -4,6 +4,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/callers"
@@ -12,13 +13,14 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage/exposure"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
 // PutApp is Apps.Put, but refuses to give an application a code that takes CA keys, unless the person has chosen withoutDomain.
 func (m *Member) PutApp(ctx context.Context, caller callers.Caller, app model.App, replaces *uint64, withoutDomain bool) error {
 	s := m.State()
-	exposed := slots.ExposedBy(s, app)
+	exposed := exposure.ExposedBy(s, app)
 
 	// The cluster denies and records the attempt of anybody else, who must not learn the settings of the slot.
 	mayDeliver := state.Authorize(s, caller.Actor, m.Name(), model.MayManageCodes, "") == nil
@@ -33,10 +35,7 @@ func (m *Member) SetMode(ctx context.Context, caller callers.Caller, label, mode
 	defer clear(old)
 	defer clear(code)
 
-	slot := m.State().Slots[label]
-	discloses := mode == model.Manual && slot.Seats[m.Name()].Mode == model.Generated
-	exposes := slots.SecrecyGuardsCAKeys(slot) || slices.Contains(slots.KeysOutsideDomain(m.State(), label), m.Name())
-	if discloses && exposes && !withoutDomain {
+	if mode == model.Manual && exposure.ExposedByManualMode(m.State(), label, m.Name()) && !withoutDomain {
 		return model.About("domain", m.refuseKnownCode("people", label))
 	}
 	return m.Slots.SetMode(ctx, caller, label, mode, old, code)
@@ -45,10 +44,9 @@ func (m *Member) SetMode(ctx context.Context, caller callers.Caller, label, mode
 // SetSlotSettings is Slots.SetSettings, but refuses to allow CA keys that a known code takes, unless the person has chosen withoutDomain.
 func (m *Member) SetSlotSettings(ctx context.Context, caller callers.Caller, c *commands.SetSlotSettings, withoutDomain bool) error {
 	allowsCA := slices.Contains(c.Uses, model.UseNewCA) || slices.Contains(c.Uses, model.UseCA)
-	if allowsCA && slots.ExposedByCAPurposes(m.State(), c.Slot) && !withoutDomain {
-		return acts.Refuse("nothing was changed, because people or applications have the authentication code of slot %q, and could take CA keys with it. "+
-			"First give it a key domain (\"keyferry domains create %s\"). To continue without a key domain, say so (--domain=false)",
-			c.Slot, text.ShellWord(c.Slot))
+	if allowsCA && exposure.ExposedByCAPurposes(m.State(), c.Slot) && !withoutDomain {
+		return acts.Refuse("nothing was changed, because people or applications have the authentication code of slot %q, and could take CA keys with it. %s",
+			c.Slot, knownCodeAdvice(m.State().Slots[c.Slot], ""))
 	}
 
 	_, err := m.Slots.SetSettings(ctx, caller, c)
@@ -61,19 +59,32 @@ func (m *Member) checkManualToken(r slots.Request, preview slots.Return) error {
 	if r.Mode != model.Manual || r.Serial != "" || r.WithDomain != nil {
 		return nil
 	}
-	if slots.ExposedByManualToken(m.State(), r.Label, m.Name(), preview.KeepsCode) {
+	if exposure.ExposedByManualToken(m.State(), r.Label, m.Name(), preview.KeepsCode) {
 		return m.refuseKnownCode("people", r.Label)
 	}
 	return nil
 }
 
 func (m *Member) refuseKnownCode(who, label string) error {
-	if outside := slots.KeysOutsideDomain(m.State(), label); len(outside) > 0 {
+	if outside := exposure.KeysOutsideDomain(m.State(), label); len(outside) > 0 {
 		return acts.Refuse("nothing was changed, because the key domain of slot %q does not protect its keys on %s yet, so %s could take them. "+
 			"First run \"keyferry domains join %s\" there", label, text.And(outside), who, text.ShellWord(label))
 	}
 
-	return acts.Refuse("nothing was changed, because slot %q allows CA keys, which %s could take with its authentication code. "+
-		"First give it a key domain (\"keyferry domains create %s\"), or purposes without CA keys (\"keyferry slots purposes\"). "+
-		"To continue without a key domain, say so (--domain=false)", label, who, text.ShellWord(label))
+	return acts.Refuse("nothing was changed, because slot %q allows CA keys, which %s could take with its authentication code. %s",
+		label, who, knownCodeAdvice(m.State().Slots[label], `, or purposes without CA keys ("keyferry slots purposes")`))
+}
+
+// knownCodeAdvice ends a refusal. alternative follows the advice to create a key domain.
+func knownCodeAdvice(slot model.Slot, alternative string) string {
+	const override = " To continue without a key domain, say so (--domain=false)"
+	if advice := exposure.AdviceWithoutDomain(slot); advice != "" {
+		return advice + override
+	}
+
+	advice := fmt.Sprintf(`First give it a key domain ("keyferry domains create %s")%s.`, text.ShellWord(slot.Label), alternative)
+	if slot.Sync.Seal {
+		advice = "Only its keys of type " + text.And(slot.Sync.Types) + " become non-extractable. " + advice
+	}
+	return advice + override
 }

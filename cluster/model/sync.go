@@ -65,6 +65,12 @@ func (p SyncPolicy) Moves(h Held) bool {
 	return len(p.Types) == 0 || slices.Contains(p.Types, family)
 }
 
+// SealsKeyPairs reports whether the policy makes key pairs of every type non-extractable. It seals only the types that it copies.
+func (p SyncPolicy) SealsKeyPairs() bool {
+	leftOut := func(family string) bool { return !p.Moves(Held{Type: family}) }
+	return p.Seal && !slices.ContainsFunc([]string{"RSA", "EC", "Ed25519", familyMLDSA}, leftOut)
+}
+
 // Words say what a policy is, for a line of the audit trail.
 func (p SyncPolicy) Words() string {
 	words := []string{map[string]string{Automatic: "keys travel by themselves", OnApproval: "keys travel once they are released",

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/checklist"
+	"github.com/keyferry/keyferry/node/coverage/exposure"
 	"github.com/keyferry/keyferry/node/coverage/sealing"
 )
 
@@ -33,6 +34,7 @@ var bringsKeys = []string{"backup.restore", "escrow.recover", "sync.import", "ke
 // compareSealing lists what the action changes about making the keys of a slot non-extractable.
 func (c *comparison) compareSealing(label string) {
 	before := c.Before.Whole()
+	c.warnOfEndedSealing(label)
 	c.listFutureSeals(label)
 	c.listBroughtSeals(label)
 	c.listJoiningUnable(label)
@@ -135,6 +137,17 @@ func (c *comparison) listUnsavedSeals(label string, prints []string) {
 	if len(names) > 0 {
 		c.add(Keys, "Slot "+label, "No current backup on another machine has %s, and the settings do not wait for one.", someKeys(names))
 	}
+}
+
+// warnOfEndedSealing warns if new settings leave CA keys to a known code.
+func (c *comparison) warnOfEndedSealing(label string) {
+	slot, stays := c.After.Slots[label]
+	if !stays || len(exposure.ExposedBySettings(c.Before.Whole(), label, slot.Sync)) == 0 {
+		return
+	}
+
+	c.warn("This undoes the protection of slot " + label + ": people or applications know its authentication code, " +
+		"and can take the CA keys that stay extractable. To avoid that, first put its tokens into a key domain.")
 }
 
 // listFutureSeals says which keys will get orders that do not exist yet.

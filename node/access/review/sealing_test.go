@@ -1,6 +1,7 @@
 package review
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -76,6 +77,31 @@ func TestActionsThatGiveOrders(t *testing.T) {
 
 	on := withSync(healthy(2), sealing)
 	checkSays(t, dryRun(t, on, setSync(sealing)), Final, "New keys in slot "+slot, "")
+}
+
+func TestSettingsThatLeaveCAKeysToAKnownCode(t *testing.T) {
+	sealing := model.SyncPolicy{Mode: model.Automatic, Seal: true}
+	onlyRSA := model.SyncPolicy{Mode: model.Automatic, Seal: true, Types: []string{"RSA"}}
+	off := model.SyncPolicy{Mode: model.Automatic}
+	secret := withSync(healthy(2), sealing)
+	known := withMode(secret, model.Manual)
+
+	for name, c := range map[string]struct {
+		state *state.State
+		sync  model.SyncPolicy
+		warns bool
+	}{
+		"sealing ends":            {known, off, true},
+		"it covers fewer types":   {known, onlyRSA, true},
+		"it goes on":              {known, sealing, false},
+		"nobody knows the code":   {secret, off, false},
+		"the slot has not sealed": {withSync(known, off), off, false},
+	} {
+		warning := dryRun(t, c.state, setSync(c.sync)).Warning
+		if strings.Contains(warning, "can take the CA keys") != c.warns {
+			t.Errorf("%s: the warning is %q", name, warning)
+		}
+	}
 }
 
 func TestRestoringASealedKey(t *testing.T) {

@@ -1,5 +1,5 @@
-// Package exposure says from which tokens a known authentication code can take keys now, and what helps. Alerts, the readiness and
-// new keys share that.
+// Package exposure says from which tokens a known authentication code can take keys, and what helps. Alerts, the readiness, new keys
+// and the refusals of changes share that.
 package exposure
 
 import (
@@ -13,18 +13,30 @@ import (
 	"github.com/keyferry/keyferry/internal/text"
 )
 
-// Unprotected returns the sorted names of the nodes from whose tokens people or applications can take extractable keys: they know the
-// code, and the token is in no key domain. Making keys non-extractable counts once no CA key waits for that.
+// Unprotected returns the sorted names of the nodes from whose tokens people or applications can take extractable keys, because they
+// know the code. Making keys non-extractable counts once no CA key waits for that.
 func Unprotected(s *state.State, label string) (nodes []string) {
 	slot := s.Slots[label]
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
-		inDomain := slot.Domain.ID != "" && !slot.OutsideDomain(node)
-		seals := slot.Sync.Seal && !slot.Seats[node].CannotSeal() && !HasExtractableCAKey(s, label, node)
-		if !inDomain && !seals && !needsShares(slot, node) && codeIsKnown(s, label, node) {
+		sealed := seals(slot, node) && !HasExtractableCAKey(s, label, node)
+		if !inDomain(slot, node) && !needsShares(slot, node) && !sealed && codeIsKnown(s, label, node) {
 			nodes = append(nodes, node)
 		}
 	}
 	return nodes
+}
+
+// protects reports whether a token is set up to keep all CA keys from its code.
+func protects(slot model.Slot, node string) bool {
+	return inDomain(slot, node) || needsShares(slot, node) || seals(slot, node)
+}
+
+func inDomain(slot model.Slot, node string) bool {
+	return slot.Domain.ID != "" && !slot.OutsideDomain(node)
+}
+
+func seals(slot model.Slot, node string) bool {
+	return slot.Sync.SealsKeyPairs() && !slot.Seats[node].CannotSeal()
 }
 
 // needsShares reports whether a token exports keys only under the slot's wrapping key. That holds for a SmartCard-HSM, whose DKEK only
@@ -35,48 +47,31 @@ func needsShares(slot model.Slot, node string) bool {
 
 // HasExtractableCAKey reports whether a node's token has a CA key that can be wrapped.
 func HasExtractableCAKey(s *state.State, label, node string) bool {
-	return hasExtractableCAKey(s, label, node, func(model.Held) bool { return true })
-}
-
-func hasExtractableCAKey(s *state.State, label, node string, matches func(model.Held) bool) bool {
 	keys := s.Keys[label][node].List()
 	for fp := range keys.Fingerprints() {
-		if use, _ := keys.Use(fp); use != model.UseCA {
-			continue
-		}
-		if key := keys.Get(fp); key.Extractable && matches(key) {
+		if use, _ := keys.Use(fp); use == model.UseCA && keys.Get(fp).Extractable {
 			return true
 		}
 	}
 	return false
-}
-
-// SealsCAKeys reports whether the settings of a slot make all its CA keys non-extractable. They may cover only some types of keys.
-func SealsCAKeys(s *state.State, label string) bool {
-	sync := s.Slots[label].Sync
-	if !sync.Seal {
-		return false
-	}
-
-	for node := range s.Keys[label] {
-		if hasExtractableCAKey(s, label, node, func(key model.Held) bool { return !sync.Moves(key) }) {
-			return false
-		}
-	}
-	return true
 }
 
 func codeIsKnown(s *state.State, label, node string) bool {
-	if seat := s.Slots[label].Seats[node]; seat.Mode == model.Manual || seat.Adopted || len(seat.KnownTo.Items()) > 0 {
+	seat := s.Slots[label].Seats[node]
+	if seat.Mode == model.Manual || seat.Adopted || len(seat.KnownTo.Items()) > 0 {
 		return true
 	}
+	return slices.ContainsFunc(appsWithCode(s, label), func(app model.App) bool { return app.On(node) })
+}
 
+// appsWithCode returns the applications that get the codes of a slot.
+func appsWithCode(s *state.State, label string) (apps []model.App) {
 	for _, app := range s.Apps {
-		if app.Delivery.Delivers() && app.On(node) && slices.Contains(app.Slots, label) {
-			return true
+		if app.Delivery.Delivers() && slices.Contains(app.Slots, label) {
+			apps = append(apps, app)
 		}
 	}
-	return false
+	return apps
 }
 
 // AdviceWithoutDomain says what is left to do if a token of a slot is known to keep no key domain. Otherwise it is empty. The kinds of

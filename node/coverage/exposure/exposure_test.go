@@ -57,15 +57,13 @@ func TestWarningOfANewKey(t *testing.T) {
 	}
 }
 
-func TestSealingCoversOnlyTheTypesThatAreCopied(t *testing.T) {
-	key := model.Held{Fingerprint: "ab", Class: model.PrivateKey, Type: "EC P-256", Extractable: true, Use: model.UseCA}
-	keys := map[string]model.Inventory{"node1": model.Inventory{}.WithKeys(map[string]model.Held{"ab": key})}
-	for family, want := range map[string]bool{"EC": true, "RSA": false} {
-		slot := model.Slot{Sync: model.SyncPolicy{Seal: true, Types: []string{family}}}
-		s := &state.State{Slots: map[string]model.Slot{"ca": slot}, Keys: map[string]map[string]model.Inventory{"ca": keys}}
+func TestSealingSomeTypesLeavesAnEmptySlotUnprotected(t *testing.T) {
+	for want, sync := range []model.SyncPolicy{sealing(), sealing("RSA")} {
+		slot := model.Slot{Sync: sync, Seats: map[string]model.Seat{"node1": {Mode: model.Manual}}}
+		s := &state.State{Slots: map[string]model.Slot{"ca": slot}}
 
-		if got := SealsCAKeys(s, "ca"); got != want {
-			t.Errorf("with the type %s, the answer is %v", family, got)
+		if got := Unprotected(s, "ca"); len(got) != want {
+			t.Errorf("with the types %v, the unprotected nodes are %v", sync.Types, got)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func (s *survey) explainDomain(open []fact) Advice {
 	if advice := exposure.AdviceWithoutDomain(s.State.Slots[first.slot]); advice != "" {
 		return Advice{Detail: a.Detail + " " + advice + " If they stay, accept this item.", Action: "Move keys to another HSM", Path: "/guides/move-to-another-hsm"}
 	}
-	if exposure.SealsCAKeys(s.State, first.slot) {
+	if s.State.Slots[first.slot].Sync.SealsKeyPairs() {
 		return Advice{Detail: a.Detail + " " + exposure.AdviceWhileSealing, Action: "Show slot " + first.slot, Path: paths.Slot(first.slot),
 			Command: "keyferry slots sync " + text.ShellWord(first.slot)}
 	}

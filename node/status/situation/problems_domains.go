@@ -78,7 +78,7 @@ func knownCodeProblem(s *state.State, label string) Problem {
 	if advice := exposure.AdviceWithoutDomain(s.Slots[label]); advice != "" {
 		return p.withLink(paths.Slot(label), "Show slot").withRemedy(advice)
 	}
-	if exposure.SealsCAKeys(s, label) {
+	if s.Slots[label].Sync.SealsKeyPairs() {
 		return p.withLink(paths.Slot(label), "Show slot").withRemedy(exposure.AdviceWhileSealing)
 	}
 	return p.withLink(paths.Domain(label), "Create key domain")

@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/node/coverage/exposure"
 	"github.com/keyferry/keyferry/node/slots/apps"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -148,7 +148,7 @@ func ApplicationFormOf(s *situation.Situation, a *model.App, targets node.Restar
 	if a != nil {
 		withAllCodes.Name = a.Name
 	}
-	v.Exposed = slots.ExposedBy(s.State, withAllCodes)
+	v.Exposed = exposure.ExposedBy(s.State, withAllCodes)
 
 	p.Data = v
 	return p

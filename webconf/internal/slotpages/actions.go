@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/tokens"
+	"github.com/keyferry/keyferry/node/coverage/exposure"
 	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -77,7 +78,7 @@ func NewSlotActionView(s *situation.Situation, label, action string, here bool, 
 	}
 
 	v.Targets = SlotActions[action].targets(offered)
-	v.Exposes = action == "mode" && slots.SecrecyGuardsCAKeys(s.State.Slots[label])
+	v.Exposes = action == "mode" && exposure.SecrecyGuardsCAKeys(s.State.Slots[label])
 	if action == "uses" {
 		v.Uses = newUsesView(s.State, label, f)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
-	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/node/coverage/exposure"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -42,7 +42,7 @@ func newUsesView(s *state.State, label string, f *base.Form) *usesView {
 		values = shown
 	}
 
-	u := &usesView{Values: values, Uses: useChoices(values), Exposes: slots.ExposedByCAPurposes(s, label)}
+	u := &usesView{Values: values, Uses: useChoices(values), Exposes: exposure.ExposedByCAPurposes(s, label)}
 	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
 		works := slices.ContainsFunc(s.Accounts[name].Roles, func(r model.RoleGrant) bool {
 			return r.Role == model.CryptoOfficer && r.Reaches(s.Slots[label])

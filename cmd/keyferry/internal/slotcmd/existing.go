@@ -60,7 +60,7 @@ func existingSlot(ctx context.Context, a *base.App, r slots.Request, whole bool)
 	if r.WithDomain != nil {
 		base.Compare(e, "--domain", slot.Domain.ID != "", *r.WithDomain)
 	}
-	if r.PresetWantsDomain() && !slot.Sync.Seal {
+	if r.PresetWantsDomain() && !slot.Sync.SealsKeyPairs() {
 		base.Compare(e, "--domain", slot.Domain.ID != "", true)
 	}
 	base.CompareGiven(e, "--non-extractable", slot.Sync.Seal, r.NonExtractable)
@@ -86,7 +86,7 @@ func comparePurpose(e *base.Existing, slot model.Slot, r slots.Request) {
 	}
 
 	r.Uses = allowed
-	if r.WithDomain == nil && !r.PresetWantsDomain() && !slot.Sync.Seal {
+	if r.WithDomain == nil && !r.PresetWantsDomain() && !slot.Sync.SealsKeyPairs() {
 		base.CompareGiven(e, "--domain", slot.Domain.ID != "", r.WantsDomain())
 	}
 }

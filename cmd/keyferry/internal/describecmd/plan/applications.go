@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/describecmd/description"
-	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/node/coverage/exposure"
 )
 
 func (c Cluster) describeApplication(a model.App) (string, description.Application) {
@@ -27,7 +27,7 @@ func (c Cluster) describeApplication(a model.App) (string, description.Applicati
 	}
 
 	d.ManualCodes = &a.Delivery.Manual
-	if slices.ContainsFunc(a.Slots, func(label string) bool { return slots.SecrecyGuardsCAKeys(c.slot(label)) }) {
+	if slices.ContainsFunc(a.Slots, func(label string) bool { return exposure.SecrecyGuardsCAKeys(c.slot(label)) }) {
 		d.Domain = new(false) // somebody has decided that here
 	}
 	return a.Name, d

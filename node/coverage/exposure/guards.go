@@ -1,6 +1,6 @@
-// This file says when an authentication code can take CA keys, and so when a generated code must stay secret.
+// This file says which changes would bring a known code and CA keys together. The keys need not exist yet.
 
-package slots
+package exposure
 
 import (
 	"maps"
@@ -12,12 +12,15 @@ import (
 
 // SecrecyGuardsCAKeys reports whether a slot allows CA keys that nothing but the secrecy of its generated codes keeps in the HSMs.
 func SecrecyGuardsCAKeys(slot model.Slot) bool {
-	if !takesCAKeys(slot) || keepsKeysFromCode(slot) {
+	if !takesCAKeys(slot) || slot.Domain.ID != "" {
 		return false
 	}
 
 	generated := false
-	for _, seat := range slot.Seats {
+	for node, seat := range slot.Seats {
+		if protects(slot, node) {
+			continue
+		}
 		if seat.Mode == model.Manual { // people can take the keys already
 			return false
 		}
@@ -30,13 +33,13 @@ func SecrecyGuardsCAKeys(slot model.Slot) bool {
 // generated code, and have not joined.
 func KeysOutsideDomain(s *state.State, label string) (nodes []string) {
 	slot := s.Slots[label]
-	if !takesCAKeys(slot) || slot.Sync.Seal {
+	if !takesCAKeys(slot) || slot.Domain.ID == "" {
 		return nil
 	}
 
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		hasKeys := s.Keys[label][node].List().Len() > 0
-		if hasKeys && slot.OutsideDomain(node) && slot.Seats[node].Mode == model.Generated {
+		if hasKeys && !protects(slot, node) && slot.Seats[node].Mode == model.Generated {
 			nodes = append(nodes, node)
 		}
 	}
@@ -57,6 +60,15 @@ func ExposedBy(s *state.State, app model.App) (labels []string) {
 		}
 	}
 	return labels
+}
+
+// ExposedByManualMode reports whether people could take CA keys once they choose the code of a node's token, and cannot now.
+func ExposedByManualMode(s *state.State, label, node string) bool {
+	slot := s.Slots[label]
+	if slot.Seats[node].Mode != model.Generated || protects(slot, node) {
+		return false
+	}
+	return SecrecyGuardsCAKeys(slot) || slices.Contains(KeysOutsideDomain(s, label), node)
 }
 
 // ExposedByManualToken reports whether people could take CA keys once a node has a token in manual mode, and cannot now. returning says
@@ -86,25 +98,37 @@ func ExposedByManualToken(s *state.State, label, node string, returning bool) bo
 // ExposedByCAPurposes reports whether a slot allows no CA keys, and people or applications could take them with its code if it did.
 func ExposedByCAPurposes(s *state.State, label string) bool {
 	slot := s.Slots[label]
-	if takesCAKeys(slot) || keepsKeysFromCode(slot) {
+	if takesCAKeys(slot) || slot.Domain.ID != "" {
 		return false
 	}
 
-	for _, seat := range slot.Seats {
-		if seat.Mode == model.Manual {
-			return true
-		}
-	}
-	for _, app := range s.Apps {
-		if app.Delivery.Delivers() && slices.Contains(app.Slots, label) {
+	delivered := len(appsWithCode(s, label)) > 0
+	for node, seat := range slot.Seats {
+		if (delivered || seat.Mode == model.Manual) && !protects(slot, node) {
 			return true
 		}
 	}
 	return false
 }
 
+// ExposedBySettings returns the nodes on which a known code could take CA keys under new synchronization settings, because the present
+// ones make those keys non-extractable, and the new ones do not.
+func ExposedBySettings(s *state.State, label string, sync model.SyncPolicy) (nodes []string) {
+	before := s.Slots[label]
+	if !takesCAKeys(before) {
+		return nil
+	}
+
+	after := before
+	after.Sync = sync
+	for _, node := range slices.Sorted(maps.Keys(before.Seats)) {
+		if protects(before, node) && !protects(after, node) && codeIsKnown(s, label, node) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
 func takesCAKeys(slot model.Slot) bool {
 	return slot.Settings.Allows(model.UseNewCA) || slot.Settings.Allows(model.UseCA)
 }
-
-func keepsKeysFromCode(slot model.Slot) bool { return slot.Domain.ID != "" || slot.Sync.Seal }

@@ -1,11 +1,14 @@
-package slots
+package exposure
 
 import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/hsm"
 )
+
+func sealing(types ...string) model.SyncPolicy { return model.SyncPolicy{Seal: true, Types: types} }
 
 func TestApplicationThatCouldTakeCAKeys(t *testing.T) {
 	app := model.App{Name: "ejbca", Slots: []string{"ca"}, Delivery: model.Delivery{Kind: model.DeliverFile}}
@@ -21,6 +24,17 @@ func TestApplicationThatCouldTakeCAKeys(t *testing.T) {
 		"non-extractable":  {change: func(s *model.Slot) { s.Sync.Seal = true }},
 		"no CA keys":       {change: func(s *model.Slot) { s.Settings = model.SlotSettings{Version: 1, Uses: []string{model.UseOther}} }},
 		"people have code": {change: func(s *model.Slot) { s.Seats["node2"] = model.Seat{Mode: model.Manual} }},
+
+		"some types are sealed": {change: func(s *model.Slot) { s.Sync = sealing("RSA", "EC") }, want: true},
+		"all pairs are sealed":  {change: func(s *model.Slot) { s.Sync = sealing("RSA", "EC", "Ed25519", "ML-DSA") }},
+		"a token cannot seal": {want: true, change: func(s *model.Slot) {
+			s.Sync = sealing()
+			s.Seats["node2"] = model.Seat{Mode: model.Generated, NoSeal: true}
+		}},
+		"a SmartCard-HSM with the slot's DKEK": {change: func(s *model.Slot) {
+			s.WrappingKeys = []model.WrappingKey{{ID: "owned"}}
+			s.Seats["node1"] = model.Seat{Mode: model.Generated, Family: hsm.FamilySmartCardHSM, WrappingKey: "owned"}
+		}},
 	} {
 		slot := model.Slot{Label: "ca", Seats: map[string]model.Seat{"node1": {Mode: model.Generated}}}
 		c.change(&slot)
@@ -45,6 +59,8 @@ func TestManualTokenThatCouldTakeCAKeys(t *testing.T) {
 		"manual one lost":      {slot: model.Slot{Seats: in(model.Generated), Vacant: lost(model.Manual)}},
 		"people have the code": {slot: model.Slot{Seats: in(model.Manual)}, returning: true},
 		"key domain":           {slot: model.Slot{Seats: in(model.Generated), Domain: model.Domain{ID: "domain"}}},
+		"non-extractable":      {slot: model.Slot{Seats: in(model.Generated), Sync: sealing()}},
+		"only RSA is sealed":   {slot: model.Slot{Seats: in(model.Generated), Sync: sealing("RSA")}, want: true},
 	} {
 		s := &state.State{Slots: map[string]model.Slot{"ca": c.slot}}
 		if got := ExposedByManualToken(s, "ca", "node2", c.returning); got != c.want {
@@ -58,6 +74,7 @@ func TestPurposesThatExposeCAKeys(t *testing.T) {
 	for name, c := range map[string]struct {
 		mode, use, domain string
 		app               model.App
+		sync              model.SyncPolicy
 		want              bool
 	}{
 		"secret code":          {mode: model.Generated, use: model.UseOther},
@@ -65,13 +82,26 @@ func TestPurposesThatExposeCAKeys(t *testing.T) {
 		"people have it":       {mode: model.Manual, use: model.UseOther, want: true},
 		"key domain":           {mode: model.Manual, use: model.UseOther, domain: "domain"},
 		"CA keys were allowed": {mode: model.Manual, use: model.UseCA},
+		"non-extractable":      {mode: model.Manual, use: model.UseOther, sync: sealing()},
+		"only RSA is sealed":   {mode: model.Manual, use: model.UseOther, sync: sealing("RSA"), want: true},
 	} {
-		slot := model.Slot{Seats: map[string]model.Seat{"node1": {Mode: c.mode}}, Domain: model.Domain{ID: c.domain},
+		slot := model.Slot{Seats: map[string]model.Seat{"node1": {Mode: c.mode}}, Domain: model.Domain{ID: c.domain}, Sync: c.sync,
 			Settings: model.SlotSettings{Version: 1, Uses: []string{c.use}}}
 
 		s := &state.State{Slots: map[string]model.Slot{"web": slot}, Apps: map[string]model.App{"nginx": c.app}}
 		if got := ExposedByCAPurposes(s, "web"); got != c.want {
 			t.Errorf("%s: exposed is %v", name, got)
+		}
+	}
+}
+
+func TestManualModeConcernsOnlyItsToken(t *testing.T) {
+	seats := map[string]model.Seat{"seals": {Mode: model.Generated}, "cannot": {Mode: model.Generated, NoSeal: true}}
+	s := &state.State{Slots: map[string]model.Slot{"ca": {Seats: seats, Sync: sealing()}}}
+
+	for node, want := range map[string]bool{"seals": false, "cannot": true} {
+		if got := ExposedByManualMode(s, "ca", node); got != want {
+			t.Errorf("%s: exposed is %v", node, got)
 		}
 	}
 }
