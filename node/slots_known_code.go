@@ -71,8 +71,13 @@ func (m *Member) refuseKnownCode(who, label string) error {
 			"First run \"keyferry domains join %s\" there", label, text.And(outside), who, text.ShellWord(label))
 	}
 
+	slot := m.State().Labeled(label)
+	if exposure.HoldsExtractableCAKey(m.State(), label) { // other purposes would leave them there
+		return acts.Refuse("nothing was changed, because slot %q has CA keys, which %s could take with its authentication code. %s",
+			label, who, knownCodeAdvice(slot, ""))
+	}
 	return acts.Refuse("nothing was changed, because slot %q allows CA keys, which %s could take with its authentication code. %s",
-		label, who, knownCodeAdvice(m.State().Slots[label], `, or purposes without CA keys ("keyferry slots purposes")`))
+		label, who, knownCodeAdvice(slot, `, or purposes without CA keys ("keyferry slots purposes")`))
 }
 
 // knownCodeAdvice ends a refusal. alternative follows the advice to create a key domain.
@@ -82,9 +87,9 @@ func knownCodeAdvice(slot model.Slot, alternative string) string {
 		return advice + override
 	}
 
-	advice := fmt.Sprintf(`First give it a key domain ("keyferry domains create %s")%s.`, text.ShellWord(slot.Label), alternative)
-	if slot.Sync.Seal {
-		advice = "Only its keys of type " + text.And(slot.Sync.Types) + " become non-extractable. " + advice
+	domain := fmt.Sprintf(`give it a key domain ("keyferry domains create %s")%s.`, text.ShellWord(slot.Label), alternative)
+	if advice := exposure.AdviceOnTypes(slot); advice != "" {
+		return advice + " Or " + domain + override
 	}
-	return advice + override
+	return "First " + domain + override
 }

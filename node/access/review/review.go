@@ -43,7 +43,8 @@ type Review struct {
 
 	ByLink bool `json:"by_link,omitempty"` // the action is "account.reset", and gives a link for the company login in place of a password
 
-	// Explicit says that a script should not go on without a confirmation either, because the action bypasses the custodians of a key.
+	// Explicit says that a script should not go on without a confirmation either, because the action bypasses the custodians of a key,
+	// or leaves CA keys to a known authentication code.
 	Explicit bool `json:"explicit,omitempty"`
 
 	// Finding says that the action would not give the result that it is for, such as a client that can use the keys that it names.
@@ -203,7 +204,13 @@ func (c *comparison) listLater() {
 // listLocal lists the consequences that only the acting node knows.
 func (c *comparison) listLocal() {
 	for _, k := range c.local {
-		c.add(Kind(k.Kind), k.Subject, "%s.", strings.TrimRight(k.Text, "."))
+		sentences := strings.TrimRight(k.Text, ".")
+		if k.Kind == local.Warning {
+			c.warn(sentences + ".")
+		} else {
+			c.add(Kind(k.Kind), k.Subject, "%s.", sentences)
+		}
+
 		c.review.Finding = c.review.Finding || k.Finding
 		if k.Field != "" && !k.Confirmed && !slices.Contains(c.review.Confirm, k.Field) {
 			c.review.Confirm = append(c.review.Confirm, k.Field)

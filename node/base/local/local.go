@@ -20,6 +20,8 @@ const (
 	Keys     Kind = "keys"
 	Final    Kind = "final"
 	Next     Kind = "next"
+
+	Warning Kind = "warning" // the text goes into the warning of the review, and needs no subject
 )
 
 // A Consequence is an effect of an action that only the acting node knows.

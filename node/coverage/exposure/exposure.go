@@ -56,6 +56,16 @@ func HasExtractableCAKey(s *state.State, label, node string) bool {
 	return false
 }
 
+// HoldsExtractableCAKey is HasExtractableCAKey for any token of a slot.
+func HoldsExtractableCAKey(s *state.State, label string) bool {
+	for node := range s.Keys[label] {
+		if HasExtractableCAKey(s, label, node) {
+			return true
+		}
+	}
+	return false
+}
+
 func codeIsKnown(s *state.State, label, node string) bool {
 	seat := s.Slots[label].Seats[node]
 	if seat.Mode == model.Manual || seat.Adopted || len(seat.KnownTo.Items()) > 0 {
@@ -90,16 +100,25 @@ func AdviceWithoutDomain(slot model.Slot) string {
 const AdviceWhileSealing = "The keys become non-extractable once all participating nodes and, by default, a backup on another machine have them. " +
 	"The slot’s page shows what they wait for."
 
+// AdviceOnTypes is for a slot that makes only some types of key pairs non-extractable. Otherwise it is empty.
+func AdviceOnTypes(slot model.Slot) string {
+	if !slot.Sync.Seal || slot.Sync.SealsKeyPairs() {
+		return ""
+	}
+	return fmt.Sprintf(`The slot makes only %s keys non-extractable. Include the others ("keyferry slots sync %s --types all").`,
+		text.And(slot.Sync.Types), text.ShellWord(slot.Label))
+}
+
 // NewKeyWarning tells the creator of an extractable key that people or applications can take it. It is empty if they cannot, or if
 // the key is not for a CA. Alerts report a token that has yet to join the slot's key domain, and a key that has yet to become non-extractable.
-func NewKeyWarning(s *state.State, label, fingerprint string) string {
+func NewKeyWarning(s *state.State, label, purpose, keyType string) string {
 	slot := s.Slots[label]
-	if s.KeyKind(label, fingerprint) != model.UseCA || slot.Domain.ID != "" || len(Unprotected(s, label)) == 0 {
+	if purpose != model.UseCA || slot.Domain.ID != "" || len(Unprotected(s, label)) == 0 {
 		return ""
 	}
 
 	advice := AdviceWithoutDomain(slot)
-	if advice == "" && slot.Sync.Seal && slot.Sync.Moves(s.LastKnown(label, "", fingerprint)) {
+	if advice == "" && slot.Sync.Seal && slot.Sync.Moves(model.Held{Type: keyType}) {
 		return ""
 	}
 	if advice == "" {

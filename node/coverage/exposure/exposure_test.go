@@ -47,11 +47,9 @@ func TestWarningOfANewKey(t *testing.T) {
 			slot: model.Slot{Sync: model.SyncPolicy{Seal: true}}},
 	} {
 		c.slot.Seats = map[string]model.Seat{"node1": generated, "node2": c.other}
-		keys := model.Inventory{}.WithKeys(map[string]model.Held{"ab": {Fingerprint: "ab", Class: model.PrivateKey, Type: "EC P-256", Extractable: true, Use: c.use}})
-		s := &state.State{Slots: map[string]model.Slot{"ca": c.slot}, Apps: map[string]model.App{"ejbca": c.app},
-			Keys: map[string]map[string]model.Inventory{"ca": {"node1": keys, "node2": keys}}}
+		s := &state.State{Slots: map[string]model.Slot{"ca": c.slot}, Apps: map[string]model.App{"ejbca": c.app}}
 
-		if got := NewKeyWarning(s, "ca", "ab"); (got == "") != (c.says == "") || !strings.Contains(got, c.says) {
+		if got := NewKeyWarning(s, "ca", c.use, "EC P-256"); (got == "") != (c.says == "") || !strings.Contains(got, c.says) {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

@@ -10,9 +10,14 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
-// SecrecyGuardsCAKeys reports whether a slot allows CA keys that nothing but the secrecy of its generated codes keeps in the HSMs.
-func SecrecyGuardsCAKeys(slot model.Slot) bool {
-	if !takesCAKeys(slot) || slot.Domain.ID != "" {
+// SecrecyGuardsCAKeys reports whether a slot has or allows CA keys that nothing but the secrecy of its generated codes keeps in the HSMs.
+func SecrecyGuardsCAKeys(s *state.State, label string) bool {
+	return ReliesOnSecrecy(s.Slots[label]) && hasOrAllowsCAKeys(s, label)
+}
+
+// ReliesOnSecrecy reports whether nothing but the secrecy of a slot's generated codes keeps its keys in the HSMs.
+func ReliesOnSecrecy(slot model.Slot) bool {
+	if slot.Domain.ID != "" {
 		return false
 	}
 
@@ -33,7 +38,7 @@ func SecrecyGuardsCAKeys(slot model.Slot) bool {
 // generated code, and have not joined.
 func KeysOutsideDomain(s *state.State, label string) (nodes []string) {
 	slot := s.Slots[label]
-	if !takesCAKeys(slot) || slot.Domain.ID == "" {
+	if slot.Domain.ID == "" || !hasOrAllowsCAKeys(s, label) {
 		return nil
 	}
 
@@ -55,7 +60,7 @@ func ExposedBy(s *state.State, app model.App) (labels []string) {
 	old := s.Apps[app.Name]
 	for _, label := range app.Slots {
 		hasCode := old.Delivery.Delivers() && slices.Contains(old.Slots, label)
-		if !hasCode && (SecrecyGuardsCAKeys(s.Slots[label]) || len(KeysOutsideDomain(s, label)) > 0) {
+		if !hasCode && (SecrecyGuardsCAKeys(s, label) || len(KeysOutsideDomain(s, label)) > 0) {
 			labels = append(labels, label)
 		}
 	}
@@ -68,7 +73,7 @@ func ExposedByManualMode(s *state.State, label, node string) bool {
 	if slot.Seats[node].Mode != model.Generated || protects(slot, node) {
 		return false
 	}
-	return SecrecyGuardsCAKeys(slot) || slices.Contains(KeysOutsideDomain(s, label), node)
+	return SecrecyGuardsCAKeys(s, label) || slices.Contains(KeysOutsideDomain(s, label), node)
 }
 
 // ExposedByManualToken reports whether people could take CA keys once a node has a token in manual mode, and cannot now. returning says
@@ -92,13 +97,13 @@ func ExposedByManualToken(s *state.State, label, node string, returning bool) bo
 
 	slot := s.Labeled(label)
 	slot.Seats = seats
-	return SecrecyGuardsCAKeys(slot)
+	return ReliesOnSecrecy(slot) && hasOrAllowsCAKeys(s, label)
 }
 
 // ExposedByCAPurposes reports whether a slot allows no CA keys, and people or applications could take them with its code if it did.
 func ExposedByCAPurposes(s *state.State, label string) bool {
 	slot := s.Slots[label]
-	if takesCAKeys(slot) || slot.Domain.ID != "" {
+	if AllowsCAKeys(slot) || slot.Domain.ID != "" {
 		return false
 	}
 
@@ -115,12 +120,12 @@ func ExposedByCAPurposes(s *state.State, label string) bool {
 // ones make those keys non-extractable, and the new ones do not.
 func ExposedBySettings(s *state.State, label string, sync model.SyncPolicy) (nodes []string) {
 	before := s.Slots[label]
-	if !takesCAKeys(before) {
+	after := before
+	after.Sync = sync
+	if !before.Sync.Seal || !hasOrAllowsCAKeys(s, label) {
 		return nil
 	}
 
-	after := before
-	after.Sync = sync
 	for _, node := range slices.Sorted(maps.Keys(before.Seats)) {
 		if protects(before, node) && !protects(after, node) && codeIsKnown(s, label, node) {
 			nodes = append(nodes, node)
@@ -129,6 +134,12 @@ func ExposedBySettings(s *state.State, label string, sync model.SyncPolicy) (nod
 	return nodes
 }
 
-func takesCAKeys(slot model.Slot) bool {
+// hasOrAllowsCAKeys also looks at the keys, because new purposes leave the existing ones in their slot.
+func hasOrAllowsCAKeys(s *state.State, label string) bool {
+	return AllowsCAKeys(s.Labeled(label)) || HoldsExtractableCAKey(s, label)
+}
+
+// AllowsCAKeys reports whether the purposes of a slot include new or existing CA keys.
+func AllowsCAKeys(slot model.Slot) bool {
 	return slot.Settings.Allows(model.UseNewCA) || slot.Settings.Allows(model.UseCA)
 }

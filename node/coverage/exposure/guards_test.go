@@ -95,6 +95,21 @@ func TestPurposesThatExposeCAKeys(t *testing.T) {
 	}
 }
 
+func TestCAKeyThatThePurposesNoLongerAllow(t *testing.T) {
+	app := model.App{Name: "nginx", Slots: []string{"web"}, Delivery: model.Delivery{Kind: model.DeliverFile}}
+	slot := model.Slot{Seats: map[string]model.Seat{"node1": {Mode: model.Generated}}, Settings: model.SlotSettings{Version: 1, Uses: []string{model.UseOther}}}
+	for _, extractable := range []bool{true, false} {
+		key := model.Held{Fingerprint: "ab", Class: model.PrivateKey, Use: model.UseCA, Extractable: extractable}
+		keys := map[string]model.Inventory{"node1": model.Inventory{}.WithKeys(map[string]model.Held{"ab": key})}
+		s := &state.State{Slots: map[string]model.Slot{"web": slot}, Keys: map[string]map[string]model.Inventory{"web": keys}}
+
+		got := [3]bool{len(ExposedBy(s, app)) > 0, ExposedByManualMode(s, "web", "node1"), ExposedByManualToken(s, "web", "node2", false)}
+		if got != [3]bool{extractable, extractable, extractable} {
+			t.Errorf("extractable is %v, and the answers for an application, the mode and a token are %v", extractable, got)
+		}
+	}
+}
+
 func TestManualModeConcernsOnlyItsToken(t *testing.T) {
 	seats := map[string]model.Seat{"seals": {Mode: model.Generated}, "cannot": {Mode: model.Generated, NoSeal: true}}
 	s := &state.State{Slots: map[string]model.Slot{"ca": {Seats: seats, Sync: sealing()}}}

@@ -114,9 +114,12 @@ func (i *Issuing) CreateWith(ctx context.Context, caller callers.Caller, slot st
 		return made, err
 	}
 
+	var exposed string
 	names := n.names(spec.ID)
 	if d.NotExtractable {
 		names += ", not extractable"
+	} else {
+		exposed = i.showExposure(caller, slot, what, spec.Kind())
 	}
 
 	act := acts.Act{Caller: caller, Name: "key.create", Kinds: []string{what}, Detail: fmt.Sprintf("%s key %s, on node/%s", spec.Kind(), names, i.h.Name())}
@@ -145,12 +148,21 @@ func (i *Issuing) CreateWith(ctx context.Context, caller callers.Caller, slot st
 	}
 	if err == nil && !d.NotExtractable {
 		made.Warning = i.warning(slot, spec.Kind())
-		made.Exposure = exposure.NewKeyWarning(i.h.State(), slot, made.Fingerprint)
+		made.Exposure = exposed
 	}
 	if err == nil {
 		made.Limit = deriveWarning(spec.Kind(), n.Decrypt)
 	}
 	return made, err
+}
+
+// showExposure adds to the review that a known code can take a new key. It returns that warning, for those who see no review.
+func (i *Issuing) showExposure(caller callers.Caller, slot, purpose, keyType string) string {
+	warning := exposure.NewKeyWarning(i.h.State(), slot, purpose, keyType)
+	if warning != "" {
+		local.Show(caller, local.Consequence{Kind: local.Warning, Text: warning})
+	}
+	return warning
 }
 
 // completeNewKey returns what runs within the act, as soon as the key exists. what is the key's purpose.

@@ -18,7 +18,6 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
-	"github.com/keyferry/keyferry/node/coverage/exposure"
 	"github.com/keyferry/keyferry/node/coverage/sealing"
 	"github.com/keyferry/keyferry/pki/pubkey"
 )
@@ -201,6 +200,7 @@ func (i *Issuing) upload(ctx context.Context, caller callers.Caller, slot string
 		return Created{}, err
 	}
 
+	made.Exposure = i.showExposure(caller, slot, what, made.Type)
 	if err := i.review(ctx, slot, act); err != nil { // before the token gets a transport key
 		return Created{}, err
 	}
@@ -230,9 +230,6 @@ func (i *Issuing) upload(ctx context.Context, caller callers.Caller, slot string
 
 	if keepsProtection {
 		made.Protection = sealing.ForOriginal(i.h.State(), slot, made.Fingerprint)
-	}
-	if err == nil {
-		made.Exposure = exposure.NewKeyWarning(i.h.State(), slot, made.Fingerprint)
 	}
 	return made, err
 }

@@ -63,7 +63,7 @@ func (s *survey) keyDomain() finding {
 	applies := false
 	for _, label := range s.SlotLabels() {
 		slot := s.State.Slots[label]
-		if !slot.Settings.Allows(model.UseNewCA) && !slot.Settings.Allows(model.UseCA) && !s.holdsCAKey(label) {
+		if !exposure.AllowsCAKeys(slot) && !s.holdsCAKey(label) && !exposure.HoldsExtractableCAKey(s.State, label) {
 			continue
 		}
 

@@ -81,6 +81,9 @@ func knownCodeProblem(s *state.State, label string) Problem {
 	if s.Slots[label].Sync.SealsKeyPairs() {
 		return p.withLink(paths.Slot(label), "Show slot").withRemedy(exposure.AdviceWhileSealing)
 	}
+	if advice := exposure.AdviceOnTypes(s.Slots[label]); advice != "" {
+		p = p.withRemedy(advice + " Or give it a key domain.")
+	}
 	return p.withLink(paths.Domain(label), "Create key domain")
 }
 

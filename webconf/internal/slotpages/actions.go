@@ -78,7 +78,7 @@ func NewSlotActionView(s *situation.Situation, label, action string, here bool, 
 	}
 
 	v.Targets = SlotActions[action].targets(offered)
-	v.Exposes = action == "mode" && exposure.SecrecyGuardsCAKeys(s.State.Slots[label])
+	v.Exposes = action == "mode" && exposure.SecrecyGuardsCAKeys(s.State, label)
 	if action == "uses" {
 		v.Uses = newUsesView(s.State, label, f)
 	}

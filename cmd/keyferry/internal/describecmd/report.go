@@ -3,6 +3,7 @@ package describecmd
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/api"
@@ -189,7 +190,9 @@ func (c Change) details() (lines []string) {
 		lines = append(lines, c.Remark)
 	}
 	for _, warning := range c.Warnings {
-		lines = append(lines, "Warning: "+warning)
+		if c.Review == nil || !strings.Contains(c.Review.Paragraph(), warning) {
+			lines = append(lines, "Warning: "+warning)
+		}
 	}
 	return lines
 }

@@ -27,7 +27,10 @@ func (c Cluster) describeApplication(a model.App) (string, description.Applicati
 	}
 
 	d.ManualCodes = &a.Delivery.Manual
-	if slices.ContainsFunc(a.Slots, func(label string) bool { return exposure.SecrecyGuardsCAKeys(c.slot(label)) }) {
+	exposed := func(label string) bool {
+		return exposure.AllowsCAKeys(c.slot(label)) && exposure.ReliesOnSecrecy(c.slot(label))
+	}
+	if slices.ContainsFunc(a.Slots, exposed) {
 		d.Domain = new(false) // somebody has decided that here
 	}
 	return a.Name, d
