@@ -136,5 +136,22 @@ func TestSlotDefaults(t *testing.T) {
 	if out, err := openssl.CombinedOutput(); err != nil {
 		t.Fatalf("openssl: %v\n%s", err, out)
 	}
-	first.says(nil, "keys import open "+file+" imported --purpose ca", "can take this CA key")
+	first.says(nil, "keys create open other --dry-run", "can take this CA key")
+	first.says(nil, "keys import open "+file+" imported --purpose ca --dry-run", "can take this CA key")
+	first.says(nil, "keys import open "+file+" imported --purpose ca --yes", "can take this CA key")
+
+	// Other purposes leave the CA key in its slot.
+	first.must("", "slots", "purposes", "plain", "--allow", "other")
+	_, err = exactCommandLine(first.socket, "", strings.Fields("applications create nginx --slot plain --codes file")...)
+	if err == nil || !strings.Contains(err.Error(), `slot "plain" has CA keys`) {
+		t.Errorf("an application for a slot that still has a CA key: %v", err)
+	}
+
+	for _, flag := range []string{"--non-extractable=false", "--types=RSA"} {
+		_, err = exactCommandLine(first.socket, "", "slots", "sync", "sealed", flag)
+		if err == nil || !strings.Contains(err.Error(), "--yes") {
+			t.Errorf("a script ends the protection with %s: %v", flag, err)
+		}
+	}
+	first.says(nil, "slots sync sealed --types RSA --yes", "can take the CA keys", "only RSA keys")
 }

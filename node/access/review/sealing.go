@@ -146,6 +146,7 @@ func (c *comparison) warnOfEndedSealing(label string) {
 		return
 	}
 
+	c.review.Explicit = true
 	c.warn("This undoes the protection of slot " + label + ": people or applications know its authentication code, " +
 		"and can take the CA keys that stay extractable. To avoid that, first put its tokens into a key domain.")
 }

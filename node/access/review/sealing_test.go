@@ -97,9 +97,9 @@ func TestSettingsThatLeaveCAKeysToAKnownCode(t *testing.T) {
 		"nobody knows the code":   {secret, off, false},
 		"the slot has not sealed": {withSync(known, off), off, false},
 	} {
-		warning := dryRun(t, c.state, setSync(c.sync)).Warning
-		if strings.Contains(warning, "can take the CA keys") != c.warns {
-			t.Errorf("%s: the warning is %q", name, warning)
+		r := dryRun(t, c.state, setSync(c.sync))
+		if strings.Contains(r.Warning, "can take the CA keys") != c.warns || r.Explicit != c.warns {
+			t.Errorf("%s: the warning is %q, and explicit is %v", name, r.Warning, r.Explicit)
 		}
 	}
 }

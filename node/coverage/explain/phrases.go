@@ -159,7 +159,7 @@ func describeExtractable(g access.Grant, keys string) (phrase, []string) {
 	case access.CopyImported:
 		p.how = "Can take the new copies of " + keys + " for as long as they are extractable."
 	default:
-		p.how = "Can still take a copy of " + keys + ", which will stay extractable."
+		p.how = "Can still take a copy of " + keys + ", which will stay extractable. For private keys, a key domain prevents that."
 	}
 	return p, []string{g.Slot}
 }

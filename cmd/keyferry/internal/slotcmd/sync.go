@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -99,6 +100,10 @@ func slotSync(a *base.App) *cobra.Command {
 			}
 			if err := readDataRules(c, deletions, &q); err != nil {
 				return err
+			}
+
+			if q.Seal != nil || q.Types != nil {
+				a.ReviewInScripts()
 			}
 			return setPolicy(c.Context(), a, q)
 		},
@@ -259,6 +264,8 @@ func sealingWords(p keysync.SlotSync) string {
 	switch {
 	case !p.Seal:
 		return "no"
+	case len(p.Types) > 0:
+		return "only " + text.And(p.Types) + " keys, once all participating nodes have one"
 	case len(p.StayExtractable) > 0:
 		return "only where the HSM can do that, once all participating nodes have a key"
 	}
