@@ -87,6 +87,10 @@ func knownCodeAdvice(slot model.Slot, alternative string) string {
 		return advice + override
 	}
 
+	if slot.Sync.SealsKeyPairs() {
+		return exposure.AdviceWhileSealing + override
+	}
+
 	domain := fmt.Sprintf(`give it a key domain ("keyferry domains create %s")%s.`, text.ShellWord(slot.Label), alternative)
 	if advice := exposure.AdviceOnTypes(slot); advice != "" {
 		return advice + " Or " + domain + override

@@ -147,6 +147,13 @@ func TestSlotDefaults(t *testing.T) {
 		t.Errorf("an application for a slot that still has a CA key: %v", err)
 	}
 
+	// Without a backup on another machine, that key stays extractable.
+	first.must("", "slots", "sync", "plain", "--non-extractable")
+	_, err = exactCommandLine(first.socket, "", strings.Fields("applications create nginx --slot plain --codes file")...)
+	if err == nil || !strings.Contains(err.Error(), "what they wait for") {
+		t.Errorf("an application for a slot whose CA key waits: %v", err)
+	}
+
 	for _, flag := range []string{"--non-extractable=false", "--types=RSA"} {
 		_, err = exactCommandLine(first.socket, "", "slots", "sync", "sealed", flag)
 		if err == nil || !strings.Contains(err.Error(), "--yes") {

@@ -14,21 +14,26 @@ import (
 )
 
 // Unprotected returns the sorted names of the nodes from whose tokens people or applications can take extractable keys, because they
-// know the code. Making keys non-extractable counts once no CA key waits for that.
+// know the code.
 func Unprotected(s *state.State, label string) (nodes []string) {
 	slot := s.Slots[label]
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
-		sealed := seals(slot, node) && !HasExtractableCAKey(s, label, node)
-		if !inDomain(slot, node) && !needsShares(slot, node) && !sealed && codeIsKnown(s, label, node) {
+		if !protects(slot, s.Keys[label], node) && codeIsKnown(s, label, node) {
 			nodes = append(nodes, node)
 		}
 	}
 	return nodes
 }
 
-// protects reports whether a token is set up to keep all CA keys from its code.
-func protects(slot model.Slot, node string) bool {
-	return inDomain(slot, node) || needsShares(slot, node) || seals(slot, node)
+// inventories are the keys of a slot, by node. With none, only the settings of the slot count.
+type inventories = map[string]model.Inventory
+
+// protects reports whether a token keeps all CA keys from its code. Making keys non-extractable counts once no CA key waits for that.
+func protects(slot model.Slot, keys inventories, node string) bool {
+	if inDomain(slot, node) || needsShares(slot, node) {
+		return true
+	}
+	return seals(slot, node) && !hasExtractableCAKey(keys[node])
 }
 
 func inDomain(slot model.Slot, node string) bool {
@@ -47,7 +52,11 @@ func needsShares(slot model.Slot, node string) bool {
 
 // HasExtractableCAKey reports whether a node's token has a CA key that can be wrapped.
 func HasExtractableCAKey(s *state.State, label, node string) bool {
-	keys := s.Keys[label][node].List()
+	return hasExtractableCAKey(s.Keys[label][node])
+}
+
+func hasExtractableCAKey(inventory model.Inventory) bool {
+	keys := inventory.List()
 	for fp := range keys.Fingerprints() {
 		if use, _ := keys.Use(fp); use == model.UseCA && keys.Get(fp).Extractable {
 			return true

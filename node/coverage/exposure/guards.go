@@ -12,18 +12,22 @@ import (
 
 // SecrecyGuardsCAKeys reports whether a slot has or allows CA keys that nothing but the secrecy of its generated codes keeps in the HSMs.
 func SecrecyGuardsCAKeys(s *state.State, label string) bool {
-	return ReliesOnSecrecy(s.Slots[label]) && hasOrAllowsCAKeys(s, label)
+	return reliesOnSecrecy(s.Slots[label], s.Keys[label]) && hasOrAllowsCAKeys(s, label)
 }
 
-// ReliesOnSecrecy reports whether nothing but the secrecy of a slot's generated codes keeps its keys in the HSMs.
-func ReliesOnSecrecy(slot model.Slot) bool {
+// SecrecyWouldGuardCAKeys is SecrecyGuardsCAKeys for a slot that has no keys yet.
+func SecrecyWouldGuardCAKeys(slot model.Slot) bool {
+	return reliesOnSecrecy(slot, nil) && AllowsCAKeys(slot)
+}
+
+func reliesOnSecrecy(slot model.Slot, keys inventories) bool {
 	if slot.Domain.ID != "" {
 		return false
 	}
 
 	generated := false
 	for node, seat := range slot.Seats {
-		if protects(slot, node) {
+		if protects(slot, keys, node) {
 			continue
 		}
 		if seat.Mode == model.Manual { // people can take the keys already
@@ -44,7 +48,7 @@ func KeysOutsideDomain(s *state.State, label string) (nodes []string) {
 
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		hasKeys := s.Keys[label][node].List().Len() > 0
-		if hasKeys && !protects(slot, node) && slot.Seats[node].Mode == model.Generated {
+		if hasKeys && !protects(slot, s.Keys[label], node) && slot.Seats[node].Mode == model.Generated {
 			nodes = append(nodes, node)
 		}
 	}
@@ -70,7 +74,7 @@ func ExposedBy(s *state.State, app model.App) (labels []string) {
 // ExposedByManualMode reports whether people could take CA keys once they choose the code of a node's token, and cannot now.
 func ExposedByManualMode(s *state.State, label, node string) bool {
 	slot := s.Slots[label]
-	if slot.Seats[node].Mode != model.Generated || protects(slot, node) {
+	if slot.Seats[node].Mode != model.Generated || protects(slot, s.Keys[label], node) {
 		return false
 	}
 	return SecrecyGuardsCAKeys(s, label) || slices.Contains(KeysOutsideDomain(s, label), node)
@@ -97,7 +101,7 @@ func ExposedByManualToken(s *state.State, label, node string, returning bool) bo
 
 	slot := s.Labeled(label)
 	slot.Seats = seats
-	return ReliesOnSecrecy(slot) && hasOrAllowsCAKeys(s, label)
+	return reliesOnSecrecy(slot, s.Keys[label]) && hasOrAllowsCAKeys(s, label)
 }
 
 // ExposedByCAPurposes reports whether a slot allows no CA keys, and people or applications could take them with its code if it did.
@@ -109,7 +113,7 @@ func ExposedByCAPurposes(s *state.State, label string) bool {
 
 	delivered := len(appsWithCode(s, label)) > 0
 	for node, seat := range slot.Seats {
-		if (delivered || seat.Mode == model.Manual) && !protects(slot, node) {
+		if (delivered || seat.Mode == model.Manual) && !protects(slot, s.Keys[label], node) {
 			return true
 		}
 	}
@@ -127,7 +131,7 @@ func ExposedBySettings(s *state.State, label string, sync model.SyncPolicy) (nod
 	}
 
 	for _, node := range slices.Sorted(maps.Keys(before.Seats)) {
-		if protects(before, node) && !protects(after, node) && codeIsKnown(s, label, node) {
+		if protects(before, nil, node) && !protects(after, nil, node) && codeIsKnown(s, label, node) {
 			nodes = append(nodes, node)
 		}
 	}

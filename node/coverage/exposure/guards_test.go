@@ -110,6 +110,20 @@ func TestCAKeyThatThePurposesNoLongerAllow(t *testing.T) {
 	}
 }
 
+func TestSealingProtectsOnlyOnceNoCAKeyWaits(t *testing.T) {
+	app := model.App{Name: "ejbca", Slots: []string{"ca"}, Delivery: model.Delivery{Kind: model.DeliverFile}}
+	slot := model.Slot{Seats: map[string]model.Seat{"node1": {Mode: model.Generated}}, Sync: sealing()}
+	for _, waits := range []bool{true, false} {
+		key := model.Held{Fingerprint: "ab", Class: model.PrivateKey, Use: model.UseCA, Extractable: waits}
+		keys := inventories{"node1": model.Inventory{}.WithKeys(map[string]model.Held{"ab": key})}
+		s := &state.State{Slots: map[string]model.Slot{"ca": slot}, Keys: map[string]inventories{"ca": keys}}
+
+		if got := ExposedBy(s, app); (len(got) > 0) != waits {
+			t.Errorf("the key waits: %v; the application exposes %v", waits, got)
+		}
+	}
+}
+
 func TestManualModeConcernsOnlyItsToken(t *testing.T) {
 	seats := map[string]model.Seat{"seals": {Mode: model.Generated}, "cannot": {Mode: model.Generated, NoSeal: true}}
 	s := &state.State{Slots: map[string]model.Slot{"ca": {Seats: seats, Sync: sealing()}}}

@@ -27,10 +27,7 @@ func (c Cluster) describeApplication(a model.App) (string, description.Applicati
 	}
 
 	d.ManualCodes = &a.Delivery.Manual
-	exposed := func(label string) bool {
-		return exposure.AllowsCAKeys(c.slot(label)) && exposure.ReliesOnSecrecy(c.slot(label))
-	}
-	if slices.ContainsFunc(a.Slots, exposed) {
+	if slices.ContainsFunc(a.Slots, func(label string) bool { return exposure.SecrecyWouldGuardCAKeys(c.slot(label)) }) {
 		d.Domain = new(false) // somebody has decided that here
 	}
 	return a.Name, d
@@ -62,7 +59,8 @@ func (p *planner) planApplication(name string, want description.Application) {
 	target := completedApplication(q, old)
 	s := Step{Stage: stagePrograms, Action: Create, Object: named("application", name), Differences: description.Given(want),
 		topic: applicationTopics(name)[0], needs: slices.Concat(slotTopics(added...), applicationTopics(value(want.After)...)),
-		Call: calling(api.PutApplication, q), Invalid: target.Validate()}
+		Call: calling(api.PutApplication, q), Invalid: target.Validate(),
+		IfRefused: "In the file, the option --domain=false is a line of the application: domain = false."}
 	s.Request = requestFor(target).judging(func(c *commands.PutApp) fit {
 		c.App.Delivery = c.App.Delivery.Filled()
 		_, asked := p.cluster.describeApplication(c.App)
