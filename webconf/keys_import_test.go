@@ -126,8 +126,10 @@ func TestImportKeyInABrowser(t *testing.T) {
 	p.submit("mixed.pem", "", "www", "", `A key with the label "www" already exists`, "Choose the file and enter its password again")
 	p.look("import-key-label")
 	p.submit("mixed.pem", "", "ca", model.UseOther, "The certificate in the file is for another purpose: CA.")
-	p.submit("mixed.pem", "", "ca", "", "The 2 certificates of its chain were imported.", "were not imported: “CN=other”.",
-		"also contains other data", "Keep the file")
+	p.submit("mixed.pem", "", "ca", "", "can take this CA key")
+	reviewed := visit{c, site.URL}
+	reviewed.press("main", "Confirm")
+	reviewed.sees("main", "The 2 certificates of its chain were imported.", "were not imported: “CN=other”.", "also contains other data", "Keep the file")
 	p.look("import-key-left")
 	p.open()
 	p.submit("foreign.pem", "", "other", model.UseOCSP, "none in the file is for this key: “CN=www”.", "Keep the file")

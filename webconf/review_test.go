@@ -162,7 +162,7 @@ func TestReviewOfPrograms(t *testing.T) {
 
 	addApp("nginx")
 	settle()
-	b.follow(b.send("/slots/web/new-key", "label", "tls", "type", issuing.DefaultType)) // it has no consequences
+	b.follow(b.send("/slots/web/new-key", "label", "tls", "type", issuing.DefaultType, "use", model.UseOther)) // it has no consequences
 	_, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "builds", Slot: "web", AllKeys: true, Uses: model.KeyKinds()})
 	succeeds(t, err)
 	settle()
@@ -221,7 +221,9 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 	asked := b.send("/slots/CA/new-key", append(key, "escrow", "yes")...)
 	asked.wants(t, http.StatusConflict, undone, "The new key")
 	b.follow(b.confirmReview(asked, "cancel", "yes")).has(t, `value="root-2026"`)
-	b.follow(b.send("/slots/CA/new-key", key...))
+	asked = b.send("/slots/CA/new-key", key...)
+	asked.wants(t, http.StatusConflict, "can take this CA key")
+	b.follow(b.confirmReview(asked))
 
 	v := visit{c, a.site.URL}
 	v.open("/coverage/CA/" + a.fingerprint(t, "root-2026"))
