@@ -54,7 +54,7 @@ func TestImportKeyToOpenCryptoki(t *testing.T) {
 		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitVisible(chromedp.CSS(importButton)))
 	p.submit("openssl.p12", keyFilePassword, "www", "", "The key www was imported on node1. The 3 certificates of its chain were imported. Delete the file")
 	p.open()
-	p.submit("ed25519.pem", "", "edwards", "", "check that it can unwrap this type") // it has its own encoding for these
+	p.submit("ed25519.pem", "", "edwards", model.UseOther, "check that it can unwrap this type") // it has its own encoding for these
 }
 
 // importsEd25519 expects a refusal from a SoftHSM that cannot unwrap such keys. On a newer one, the key gets a certificate and signs.
